@@ -58,6 +58,7 @@ test('only the process that is watched has to give signs, and without a socket n
 test('a notifier that fails or is missing is named once', async () => {
   for (const [PATH, reason] of [
     [notifier('bad', 'echo x >>"$0.heard"; echo "no such socket" >&2; exit 1').PATH, /="no such/],
+    [notifier('slow', 'printf "in two " >&2; sleep 0.05; echo pieces >&2').PATH, /in two pieces/],
     [folder, /systemd-notify: not found/],
   ] as const) {
     const lines: string[] = []

@@ -5,6 +5,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { Socket } from 'node:net'
+import { createInterface } from 'node:readline'
 import type { Logger } from '../env.ts'
 
 export interface Supervisor {
@@ -78,17 +79,17 @@ class Relay {
     })
     // Whoever writes to one that ended a moment ago is told here; 'exit' says the same.
     shell.stdin?.on('error', gone)
-    shell.stderr?.setEncoding('utf8').on('data', (text: string) => this.#failed(text))
+    // A shell writes one complaint in several pieces.
+    createInterface({ input: shell.stderr }).on('line', (line) => this.#failed(line))
     shell.unref()
     for (const stream of shell.stdio) if (stream instanceof Socket) stream.unref()
     return shell
   }
 
   /** Once: what fails does so with each message. */
-  #failed(text: string): void {
+  #failed(reason: string): void {
     if (this.#hasFailed) return
     this.#hasFailed = true
-    const [reason] = text.split('\n')
     this.#log.warn('the supervisor of this process does not hear how it is', { reason })
   }
 }
