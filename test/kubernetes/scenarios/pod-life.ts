@@ -1,4 +1,4 @@
-// A round of each scenario in one cluster, since most of the time would go into making others. This is what CI runs.
+// A round of each scenario in one cluster, since most of the time would go into making others.
 
 import { allGone } from './all-gone.ts'
 import { releasedImage, todaysImage } from './images.ts'
