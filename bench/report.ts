@@ -6,7 +6,7 @@ import path from 'node:path'
 import { type FigureName, figureKinds, figureText, isFigure, median, ratioOf } from './figures.ts'
 import { plot } from './plot.ts'
 import { type Limits, type Results, type Round, valuesOf } from './results.ts'
-import { type SystemName, systems } from './systems/systems.ts'
+import { isSecured, type SystemName, systems } from './systems/systems.ts'
 import type { Workload } from './workloads/workload.ts'
 
 const systemNames = Object.keys(systems) as SystemName[]
@@ -54,8 +54,9 @@ export function table({ name, headline }: Workload, results: Results): string {
   const of = (system: SystemName) => rounds.filter((round) => round.system === system)
   const names = [...new Set(rounds.flatMap(({ figures }) => Object.keys(figures)))].filter(isFigure)
   const ordered = [headline, ...names.filter((figure) => figure !== headline)]
-  const others = present.filter((system) => system !== 'chronik')
-  const versus = present.includes('chronik') ? others : []
+  const versus = present.filter(
+    (one) => one !== oursBeside(one) && present.includes(oursBeside(one)),
+  )
   const head = [
     'median (least to most)',
     ...present.map((system) => systems[system].title),
@@ -64,7 +65,7 @@ export function table({ name, headline }: Workload, results: Results): string {
   const rows = ordered.map((figure) => [
     `${figureKinds[figure].title}, ${figureKinds[figure].unit}`,
     ...present.map((system) => spread(figure, valuesOf(of(system), figure))),
-    ...versus.map((system) => ratio(figure, of('chronik'), of(system))),
+    ...versus.map((system) => ratio(figure, of(oursBeside(system)), of(system))),
   ])
   const counts = present.map((system) => of(system).length)
   return [
@@ -73,6 +74,10 @@ export function table({ name, headline }: Workload, results: Results): string {
     `Rounds: ${counts.join(', ')}. ${limitsText(rounds)}`,
   ].join('\n')
 }
+
+/** A system is compared with the Chronik that is as secured as itself. */
+const oursBeside = (system: SystemName): SystemName =>
+  isSecured(system) ? 'chronik-secured' : 'chronik'
 
 function spread(figure: FigureName, values: readonly number[]): string {
   if (values.length === 0) return ''

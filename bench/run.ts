@@ -2,7 +2,7 @@
 // starts fresh on the same machine and disk, in turns, and is measured with the same clients; what the disk and loopback can do is
 // measured in between. Goes on where it was interrupted.
 //   --quick           us alone against the machine's limits, in less than three minutes, to notice what has become slower
-//   --systems LIST    of chronik,kafka-flush,kafka (default: these) and chronik-secured,kafka-flush-secured: with TLS, logins and rights
+//   --systems LIST    of chronik,kafka-flush,kafka (default: these) and each with -secured behind it: with TLS, logins and rights
 //   --rounds N (5)  --warmup N (10)  --seconds N (30)  --limit-seconds N (30)  --backlog MB (5000)
 //   --out DIRECTORY   of the results (docs/benchmarks)    --report    only writes the report anew
 //   --directory D     where data go: the disk that is measured     --port P     the first of the 120 ports that the servers use

@@ -39,6 +39,23 @@ const asKafkaComes = (settings: readonly string[]): Pick<System, 'configuration'
 const securedListeners = ({ portBase }: Place): string =>
   `SASL_SSL://127.0.0.1:${securedPort(portBase)}`
 
+const asKafkaSecured = (settings: readonly string[]): Omit<System, 'title'> => ({
+  configuration: ['the same'],
+  secured: true,
+  make: (place) =>
+    new KafkaProcesses({
+      ...place,
+      moreListeners: [securedListeners(place)],
+      settings: [
+        ...settings,
+        'listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;',
+        ...securedSettings(certificateIn(place.directory)),
+      ],
+    }),
+})
+
+const SYNCS_EACH = ['log.flush.interval.messages=1']
+
 const flag = (setting: string): string[] => ['--set', setting]
 
 export const systems = {
@@ -49,7 +66,7 @@ export const systems = {
   },
   'kafka-flush': {
     title: 'Kafka, flush.messages=1',
-    ...asKafkaComes(['log.flush.interval.messages=1']),
+    ...asKafkaComes(SYNCS_EACH),
   },
   kafka: { title: 'Kafka as it comes', ...asKafkaComes([]) },
   'chronik-secured': {
@@ -67,19 +84,9 @@ export const systems = {
   },
   'kafka-flush-secured': {
     title: 'Kafka, flush.messages=1, secured',
-    configuration: ['the same'],
-    secured: true,
-    make: (place) =>
-      new KafkaProcesses({
-        ...place,
-        moreListeners: [securedListeners(place)],
-        settings: [
-          'log.flush.interval.messages=1',
-          'listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;',
-          ...securedSettings(certificateIn(place.directory)),
-        ],
-      }),
+    ...asKafkaSecured(SYNCS_EACH),
   },
+  'kafka-secured': { title: 'Kafka as it comes, secured', ...asKafkaSecured([]) },
 } satisfies Record<string, System>
 
 export type SystemName = keyof typeof systems

@@ -2,7 +2,8 @@
 
 import { sleep } from '../../src/chaos/processes/process.ts'
 import { type Drive, drive } from '../clients/driver.ts'
-import type { Stage } from '../stage.ts'
+import { producedRate } from '../clients/kafka-tools.ts'
+import { dropPageCache, type Stage } from '../stage.ts'
 import { fill } from './fill.ts'
 import type { Workload } from './workload.ts'
 
@@ -55,17 +56,43 @@ export const failing: readonly Workload[] = [
     nodes: 3,
     headline: 'recoveryMs',
     run: async (stage) => {
-      const { processes, bootstrap } = stage
-      await processes.open()
+      await stage.open()
       const { topic } = await fill(stage)
-      await Promise.all(processes.ids.map((id) => processes.kill(id)))
-      const starting = processes.ids.map((id) => processes.start(id))
-      const client = { ...eager, bootstrap, topic, rate: 100, warmupSeconds: 0, seconds: 1 }
-      const [{ firstMs }] = await Promise.all([drive(client), ...starting])
-      return { recoveryMs: firstMs }
+      await killAll(stage)
+      return { recoveryMs: await startAll(stage, topic) }
+    },
+  },
+  {
+    name: 'w9-cold',
+    what: 'the same right after a producer wrote batches of 16 KB flat out, and with the page cache dropped, as after a power cut',
+    nodes: 3,
+    headline: 'recoveryMs',
+    run: async (stage) => {
+      const { warmupSeconds, seconds } = stage.options
+      const topic = 'bench'
+      await stage.open()
+      await stage.createTopic(topic, 1)
+      const settings = ['acks=all', 'batch.size=16384', 'linger.ms=5']
+      const what = { access: stage.access, topic, recordBytes: eager.recordBytes, settings }
+      await producedRate(what, warmupSeconds + seconds)
+      await killAll(stage)
+      dropPageCache()
+      return { recoveryMs: await startAll(stage, topic) }
     },
   },
 ]
+
+async function killAll({ processes }: Stage): Promise<void> {
+  await Promise.all(processes.ids.map((id) => processes.kill(id)))
+}
+
+/** Resolves with the milliseconds until a record was acknowledged. */
+async function startAll({ processes, bootstrap }: Stage, topic: string): Promise<number> {
+  const starting = processes.ids.map((id) => processes.start(id))
+  const client = { ...eager, bootstrap, topic, rate: 100, warmupSeconds: 0, seconds: 1 }
+  const [{ firstMs }] = await Promise.all([drive(client), ...starting])
+  return firstMs
+}
 
 async function killLeader(stage: Stage): Promise<void> {
   const leader = await stage.withCluster(async (cluster) => {

@@ -1,11 +1,13 @@
-// W6: reading. A backlog that only the disk has, and many readers of what was just written.
+// W6: reading. A backlog that only the disk has, one that is read beside busy writers, and many readers of what was just written.
 
+import { sleep } from '../../src/chaos/processes/process.ts'
 import { drive } from '../clients/driver.ts'
 import { consumerPerformance } from '../clients/kafka-tools.ts'
 import { dropPageCache } from '../stage.ts'
 import { fill } from './fill.ts'
 import type { Workload } from './workload.ts'
 
+const BUSY_PARTITIONS = 32
 const READERS = 16
 const RECORDS_PER_SECOND = 10_000
 const RECORD_BYTES = 1000
@@ -26,6 +28,33 @@ export const reading: readonly Workload[] = [
         consumerPerformance(where, records, READ_MS_MAX),
       )
       return { readMegabytesPerSecond: result, ...costs, ...stage.perRecord(costs, records) }
+    },
+  },
+  {
+    name: 'w6-beside',
+    what: `1 partition, draining a backlog from the page cache while ${BUSY_PARTITIONS} others are written flat out`,
+    nodes: 1,
+    headline: 'readMegabytesPerSecond',
+    run: async (stage) => {
+      const { warmupSeconds, seconds } = stage.options
+      await stage.open()
+      const backlog = await fill(stage)
+      await stage.createTopic('bench', BUSY_PARTITIONS)
+      const writing = drive({
+        bootstrap: stage.bootstrap,
+        topic: 'bench',
+        partitions: BUSY_PARTITIONS,
+        producers: 4,
+        recordBytes: 10 * RECORD_BYTES,
+        warmupSeconds,
+        seconds,
+        settings: ['producer.acks=all', 'producer.queue.buffering.max.kbytes=65536'],
+      })
+      const draining = sleep(warmupSeconds * 1000).then(() =>
+        consumerPerformance({ ...backlog, access: stage.access }, backlog.records, READ_MS_MAX),
+      )
+      const [{ recordsPerSecond }, readMegabytesPerSecond] = await Promise.all([writing, draining])
+      return { readMegabytesPerSecond, recordsPerSecond }
     },
   },
   {
