@@ -5,6 +5,7 @@
 import { olderNode, useCompileCache } from '../env/node/runtime.ts'
 import { prepareLookUps } from '../env/node/look-ups.ts'
 import { endAsOthers, outliveTerminal } from '../env/node/signals.ts'
+import { prepareThreads } from '../env/node/threads.ts'
 
 const args = process.argv.slice(2)
 const older = olderNode()
@@ -12,6 +13,7 @@ if (older !== undefined) {
   const { handOver } = await import('../env/node/hand-over.ts')
   handOver(older, new URL('../../bin/chronik', import.meta.url), args)
 } else {
+  prepareThreads()
   prepareLookUps()
   useCompileCache()
   endAsOthers()

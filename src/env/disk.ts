@@ -6,7 +6,7 @@ export interface Disk {
   /**
    * `read`: must exist. `write`: must exist, for reading and writing. `create`: must not exist; reading and writing.
    * `lane` says which queue the file's reads, writes and syncs use: `commit` never waits behind background work;
-   * at most two `background` operations run at a time on the node. (Default `background`.)
+   * few `background` operations run at a time on the node, in no promised order (`disk-queues.ts`). (Default `background`.)
    */
   open(path: string, mode: OpenMode, options?: { readonly lane?: DiskLane }): Promise<DiskFile>
   /** The names in a directory, sorted by code unit; fails with ENOENT if there is none. */

@@ -9,7 +9,7 @@ import { isIP, type LookupFunction } from 'node:net'
 import { hostPort } from '../../base/hosts.ts'
 import { NetError, type NetAddress } from '../network.ts'
 import { toNetError } from './node-sockets.ts'
-import { lookUpsMax } from './look-ups.ts'
+import { threadShares } from './threads.ts'
 
 export type LookUp = (
   host: string,
@@ -42,7 +42,7 @@ export class HostNames {
   readonly #queue: string[] = []
   #running = 0
 
-  constructor(lookUp: LookUp = dns.lookup, runningMax = lookUpsMax()) {
+  constructor(lookUp: LookUp = dns.lookup, runningMax = threadShares().lookUpsMax) {
     this.#lookUp = lookUp
     this.#runningMax = runningMax
   }

@@ -4,19 +4,8 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { lookUpsMax, prepareLookUps } from './look-ups.ts'
+import { prepareLookUps } from './look-ups.ts'
 import { temporaryDirectory } from './temporary-directory.ts'
-
-test('look-ups leave the disk its threads', () => {
-  const environment: NodeJS.ProcessEnv = {}
-  assert.equal(lookUpsMax(environment), 1)
-  prepareLookUps(environment)
-  assert.equal(lookUpsMax(environment), 8)
-  const given = { UV_THREADPOOL_SIZE: '6' }
-  prepareLookUps(given)
-  assert.equal(lookUpsMax(given), 2)
-  assert.equal(lookUpsMax({ UV_THREADPOOL_SIZE: 'many' }), 1)
-})
 
 test('name servers are asked again after a second, unless somebody has said how often', async () => {
   const directory = await temporaryDirectory()

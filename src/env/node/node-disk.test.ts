@@ -43,6 +43,17 @@ test('two background operations run at a time, the commit lane does not wait', a
   assert.equal(results.filter((result) => result.status === 'fulfilled').length, 4)
 })
 
+test('reads do not wait behind syncs, where there are threads for both', () => {
+  for (const readsApart of [true, false]) {
+    const pool = new DiskPool({ readsApart })
+    const started: string[] = []
+    for (const operation of ['sync', 'write', 'sync', 'read', 'read', 'read']) {
+      void pool.run('background', operation, 'file', () => started.push(operation))
+    }
+    assert.deepEqual(started, ['sync', 'write', ...(readsApart ? ['read', 'read'] : [])])
+  }
+})
+
 // Nothing else would show it: the bytes are there in either case, until the power fails.
 test(
   'on Linux each write to a file of the commit lane is durable by itself',

@@ -1,17 +1,18 @@
-// Runs file system calls on libuv's thread pool, in one of the disk port's two lanes. The pool has four threads and
-// serves its queue in order; with at most two background calls in it, a commit-lane call always finds a free thread
-// (its callers keep at most two of their own in flight).
+// Runs file system calls on libuv's thread pool, in one of the disk port's two lanes.
 
 import type { DiskLane } from '../disk.ts'
 import { toDiskError } from './disk-error.ts'
-import { Limiter } from '../limiter.ts'
+import { DiskQueues } from '../disk-queues.ts'
+import { threadShares } from './threads.ts'
 
 export type Callback<T> = (error: NodeJS.ErrnoException | null, value: T) => void
 
-export const BACKGROUND_OPERATIONS_MAX = 2
-
 export class DiskPool {
-  readonly #background = new Limiter(BACKGROUND_OPERATIONS_MAX)
+  readonly #queues: DiskQueues
+
+  constructor(shares: { readonly readsApart: boolean } = threadShares()) {
+    this.#queues = new DiskQueues(shares)
+  }
 
   run<T>(
     lane: DiskLane,
@@ -20,7 +21,7 @@ export class DiskPool {
     start: (done: Callback<T>) => void,
   ): Promise<T> {
     return new Promise<T>((resolve, reject) => {
-      const limiter = lane === 'background' ? this.#background : undefined
+      const limiter = this.#queues.of(lane, operation)
       const begin = (): void => {
         try {
           start((error, value) => {

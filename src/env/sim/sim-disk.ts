@@ -12,7 +12,7 @@ import {
   type OpenMode,
 } from '../disk.ts'
 import type { Clock } from '../env.ts'
-import { Limiter } from '../limiter.ts'
+import { DiskQueues } from '../disk-queues.ts'
 import type { Prng } from './prng.ts'
 import { EVENT, type Scheduler } from './scheduler.ts'
 import type { DiskFaults } from './sim-disk-faults.ts'
@@ -22,7 +22,6 @@ import type { SimProcess } from './sim-process.ts'
 import type { SimNode } from './sim-file-system.ts'
 import type { SimInode } from './sim-inode.ts'
 
-const BACKGROUND_OPERATIONS_MAX = 2
 const OPERATION_MS = 0.04
 const SYNC_MS = 0.25
 const BYTES_PER_MS = 1_000_000
@@ -56,7 +55,7 @@ export class SimDisk implements Disk {
   readonly #process: SimProcess
   readonly #scheduler: Scheduler
   readonly #chance: Prng
-  readonly #background = new Limiter(BACKGROUND_OPERATIONS_MAX)
+  readonly #queues = new DiskQueues({ readsApart: true })
   /** Of the operations in progress, what happens to them when the process dies. */
   readonly #dying = new Set<() => void>()
 
@@ -88,12 +87,11 @@ export class SimDisk implements Disk {
   perform<T>(plan: OperationPlan<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       if (!this.#process.alive) return
-      const release = (): void => {
-        if (plan.lane === 'background') this.#background.release()
-      }
+      const queue = this.#queues.of(plan.lane, plan.operation)
+      const release = (): void => queue?.release()
       const begin = (): void => this.#begin(plan, release, resolve, reject)
-      if (plan.lane === 'background') this.#background.run(begin)
-      else begin()
+      if (queue === undefined) begin()
+      else queue.run(begin)
     })
   }
 
