@@ -38,6 +38,7 @@ export class JournalSlots {
   #spare: Slot[] = []
   #nextName = 1
   #nextSequence = 1
+  #filledBytes = 0
   #growing: Promise<void> | undefined
 
   constructor(
@@ -94,6 +95,11 @@ export class JournalSlots {
     return sum
   }
 
+  /** The size of all files that were written to their end since the start. */
+  get filledBytes(): number {
+    return this.#filledBytes
+  }
+
   get canGrow(): boolean {
     return this.bytes + this.#fileBytes <= this.#bytesMax
   }
@@ -130,6 +136,7 @@ export class JournalSlots {
     const [spare] = this.#spare.splice(i, i < 0 ? 0 : 1)
     assert(spare !== undefined, () => `a slot for a frame of ${bytes} bytes`)
     if (active !== undefined) this.#live.push(active)
+    this.#filledBytes += active?.capacity ?? 0
     const begun = { ...spare, sequence: this.#nextSequence++, position: SLOT_HEAD_BYTES }
     this.#active = begun
     return { slot: begun, begun: true }

@@ -2,11 +2,14 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { DiskError } from '../env/disk.ts'
+import { readCheckpoint } from './checkpoint.ts'
+import { decodeSlotHead } from './journal-frame.ts'
 import { readWholeFile } from './files.ts'
 import { dumpJournalFile } from './dump.ts'
 import type { OpenStoreOptions } from './open-store.ts'
 import type { Store, StoredLog } from './store.ts'
-import { append, create, found, position, World } from './testing/world.ts'
+import { append, create, type DiskCall, found, position, World } from './testing/world.ts'
 
 /** Small tails stay in the journal until their file is to be recycled. */
 const QUIET: Partial<OpenStoreOptions> = {
@@ -42,6 +45,9 @@ async function journalLines(world: World): Promise<string[]> {
   }
   return lines
 }
+
+const isCheckpointBegun = ({ operation, path }: DiskCall): boolean =>
+  operation === 'open' && path.endsWith('checkpoint.tmp')
 
 const renames = (world: World): number =>
   world.disk.calls.filter(({ operation, ended }) => operation === 'rename' && ended).length
@@ -93,9 +99,13 @@ test('a checkpoint takes the place of the last one only when the journal it spea
   await world.do(store.flush())
   // Once a checkpoint is being written, the frame that is under way, which it covers, stays under way.
   let writing = false
-  world.disk.holds = ({ operation, path }) => {
-    if (operation === 'open' && path === '/data/checkpoint.tmp') writing = true
-    return writing && operation === 'sync' && path.endsWith('.journal')
+  const isFrameUnderWay = (): boolean =>
+    world.disk.calls.some(
+      ({ operation, path, ended }) => operation === 'write' && path.endsWith('.journal') && !ended,
+    )
+  world.disk.holds = (call) => {
+    if (isCheckpointBegun(call) && isFrameUnderWay()) writing = true
+    return writing && call.operation === 'sync' && call.path.endsWith('.journal')
   }
   for (let i = 0; world.disk.held === 0; i++) {
     assert.ok(i < 20_000, 'no checkpoint is written')
@@ -221,3 +231,54 @@ async function goesOn(large: number, before: number, files: number): Promise<voi
   }
   assert.ok(await world.settles(store.flush()), `${large} after ${before}, ${files} files`)
 }
+
+test('a start has two files to replay at most, and a journal that no tail holds stays small', async () => {
+  const world = new World()
+  const store = await world.open({ ...QUIET, journalBytesMax: 1 << 20 })
+  const busy = create(store, 'busy')
+  const before = renames(world)
+  let newest = 0
+  while (newest < 12) {
+    const until = busy.hardState.term + 20
+    await vote(world, store, busy, () => busy.hardState.term >= until)
+    const { disk } = world.env
+    const checkpoint = await world.do(readCheckpoint(disk, '/data'))
+    for (const { name } of await world.do(disk.list('/data/journal'))) {
+      const head = decodeSlotHead(await world.do(readWholeFile(disk, `/data/journal/${name}`)))
+      newest = Math.max(newest, head?.sequence ?? 0)
+    }
+    assert.ok(newest - Math.max(1, checkpoint?.cursor.sequence ?? 0) <= 1, `file ${newest}`)
+  }
+  assert.ok(renames(world) - before <= newest, 'each file gets one checkpoint')
+  assert.ok(store.stats().journalBytes <= 5 * 4096)
+})
+
+test('the journal grows while a checkpoint hangs, and a clean stop writes one of its own after that', async () => {
+  const world = new World()
+  const store = await world.open({ ...QUIET, journalBytesMax: 1 << 20 })
+  const busy = create(store, 'busy')
+  world.disk.holds = isCheckpointBegun
+  await vote(world, store, busy, () => store.stats().journalBytes >= 8 * 4096)
+  const closing = store.close()
+  await world.pass(100)
+  assert.equal(world.disk.held, 1)
+  world.disk.release()
+  await world.do(closing)
+  const checkpoint = await world.do(readCheckpoint(world.env.disk, '/data'))
+  assert.equal(checkpoint?.state.logs.get(1)?.hardState.term, busy.hardState.term)
+})
+
+test('a checkpoint that only spares the next start some work costs no journal file on a full disk', async () => {
+  const world = new World()
+  const store = await world.open(QUIET)
+  let refused = 0
+  world.disk.holds = (call) => {
+    if (!isCheckpointBegun(call)) return false
+    refused++
+    throw new DiskError('ENOSPC', call.operation, call.path)
+  }
+  await vote(world, store, create(store, 'busy'), () => refused > 0)
+  await world.pass(100)
+  assert.equal(refused, 1)
+  assert.ok(!world.disk.calls.some(({ operation }) => operation === 'unlink'))
+})

@@ -32,6 +32,8 @@ export class Maintenance {
   #reserve: Promise<void> | undefined
   /** The largest frame that found no place. */
   #wantedBytes = 0
+  /** So much of the journal was filled when the last checkpoint was begun. */
+  #checkpointedBytes = 0
   #stopped = false
   #closed = false
 
@@ -52,6 +54,8 @@ export class Maintenance {
       this.#writeBackLargest()
     }
     if (slots.spares < 2) this.ensureRoom(0)
+    if (this.#isCheckpointDue())
+      this.#beginCheckpoint({ isNeeded: false }).catch(this.#deps.onError)
     space.refresh()
     this.startWritebacks()
   }
@@ -80,9 +84,23 @@ export class Maintenance {
     return !this.#lacksRoom()
   }
 
-  /** Written and durable when it returns true; false when the disk has no room for it. */
-  checkpoint(): Promise<boolean> {
-    this.#checkpointing ??= this.#writeCheckpoint().finally(() => (this.#checkpointing = undefined))
+  /** The present state, or a later one, is durable when it returns true; false when the disk has no room for it. */
+  async checkpoint(): Promise<boolean> {
+    while (this.#checkpointing !== undefined) await this.#checkpointing
+    return this.#beginCheckpoint({ isNeeded: true })
+  }
+
+  /** A start reads all that came after the last checkpoint, so each filled file gets one. Room for appends is made first. */
+  #isCheckpointDue(): boolean {
+    const { slots, options } = this.#deps
+    if (this.#stopped || this.#room !== undefined || this.#checkpointing !== undefined) return false
+    return slots.filledBytes - this.#checkpointedBytes >= options.journalFileBytes
+  }
+
+  /** On a full disk, spare files are given up only for one that `isNeeded`. */
+  #beginCheckpoint({ isNeeded }: { readonly isNeeded: boolean }): Promise<boolean> {
+    const writing = this.#writeCheckpoint(isNeeded)
+    this.#checkpointing = writing.finally(() => (this.#checkpointing = undefined))
     return this.#checkpointing
   }
 
@@ -239,10 +257,11 @@ export class Maintenance {
     })
   }
 
-  async #writeCheckpoint(): Promise<boolean> {
+  async #writeCheckpoint(isNeeded: boolean): Promise<boolean> {
     const { disk, options, writer, slots, state, space } = this.#deps
     for (;;) {
       const cursor = writer.cursor()
+      this.#checkpointedBytes = slots.filledBytes
       const bytes = encodeCheckpoint({ cursor, state })
       const needed = state.neededSequences()
       try {
@@ -252,7 +271,7 @@ export class Maintenance {
       } catch (error) {
         if (!isDiskError(error, 'ENOSPC')) throw error
         space.noteFull()
-        if (await slots.giveUpSpare()) continue
+        if (isNeeded && (await slots.giveUpSpare())) continue
         return false
       }
       await slots.release((sequence) => sequence >= cursor.sequence || needed.has(sequence))
