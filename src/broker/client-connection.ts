@@ -110,6 +110,8 @@ export class ClientConnection {
     this.#lastActiveMs = this.#openedMs
     options.connection.start({
       onData: (chunk) => this.#onData(chunk),
+      // Room that was lent can't be freed at once, so who sends garbage gets none.
+      room: (bytesMin) => (this.#knowsRequests ? this.#frames.lendRoom(bytesMin) : undefined),
       onClose: (error) => this.#onClose(error),
       onDrain: () => {
         this.#blocked = false

@@ -4,8 +4,12 @@ import { networkContract } from './contract/network-contract.ts'
 import { InnerNetwork } from './inner-network.ts'
 import { nodeEnv } from './node/node-env.ts'
 
-networkContract('inner network', (body) => {
-  const env = nodeEnv()
-  const inner = { ...env, network: new InnerNetwork(env.timers) }
-  return body({ server: inner, client: inner, host: 'inner' })
-})
+networkContract(
+  'inner network',
+  (body) => {
+    const env = nodeEnv()
+    const inner = { ...env, network: new InnerNetwork(env.timers) }
+    return body({ server: inner, client: inner, host: 'inner' })
+  },
+  { usesRoom: false },
+)

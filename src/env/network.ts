@@ -57,6 +57,12 @@ export interface NetListener {
 export interface ConnectionHandlers {
   /** The bytes are the callee's to keep. Never called while paused or after `onClose`. */
   onData(chunk: Uint8Array): void
+  /**
+   * Names the memory in which the next bytes belong, where it has room for `bytesMin` or more. The connection may put them there, and
+   * the next chunk is then a view of its beginning. Until that chunk has come, the callee must neither use nor free the memory, also
+   * after the connection's end.
+   */
+  room?(bytesMin: number): Uint8Array | undefined
   /** Called once: the peer ended or reset, the connection failed, or `close`/`destroy` finished. `error`: it was not clean. */
   onClose(error?: NetError): void
   /** Called when the bytes not yet handed to the system have fallen below the low mark after `write` returned false. */

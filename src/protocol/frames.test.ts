@@ -102,3 +102,32 @@ test('a large frame grows with what has arrived', () => {
   assert.equal(out.length, 1)
   assert.ok(Buffer.from(out[0]!).equals(payload))
 })
+
+test('bytes that are put into lent room make the same frames, also where those grow', () => {
+  const payloads = [2_500_000, 7, 150_000].map((size) =>
+    new Uint8Array(size).map((_, i) => i % 251),
+  )
+  const stream = Buffer.concat(payloads.map(framed))
+  const splitter = new FrameSplitter({ frameBytesMax: 100_000_000 })
+  const out: Uint8Array[] = []
+  let lentBytes = 0
+  for (let at = 0; at < stream.length;) {
+    const room = splitter.lendRoom(100)
+    const target = (room ?? new Uint8Array(1000)).subarray(0, 70_000)
+    const bytes = stream.copy(target, 0, at)
+    out.push(...splitter.push(target.subarray(0, bytes)))
+    at += bytes
+    if (room !== undefined) lentBytes += bytes
+  }
+  assert.ok(Buffer.concat(out.map(framed)).equals(stream))
+  assert.ok(lentBytes > 0.99 * stream.length)
+})
+
+test('room that was lent is not freed: the system may still write to it', () => {
+  const splitter = new FrameSplitter({ frameBytesMax: 1000 })
+  splitter.push(framed(new Uint8Array(1000)).subarray(0, 104))
+  assert.equal(splitter.lendRoom(901), undefined)
+  const room = splitter.lendRoom(900)
+  splitter.discard()
+  assert.equal(room?.length, 900)
+})

@@ -4,9 +4,10 @@
 //
 // Room for a frame doubles with its bytes while they are few. Who bounds the memory of many connections stops reading
 // during that time, or counts the frame as announced; so beyond it the frame gets its room in one piece, and each byte is
-// copied about once. Much room is asked for only once much has come: the system gives pages when they are written to, but
+// copied once at most. Much room is asked for only once much has come: the system gives pages when they are written to, but
 // the garbage collector counts all of it.
 
+import { putBytes } from '../base/put-bytes.ts'
 import { ProtocolError } from './errors.ts'
 
 const SIZE_BYTES = 4
@@ -27,6 +28,8 @@ export class FrameSplitter {
   #frame: Uint8Array<ArrayBuffer> | undefined
   #frameSize = 0
   #frameFilled = 0
+  /** A connection may write to this frame, so only the garbage collector knows when it can go. */
+  #isLent = false
 
   /** Frames larger than `frameBytesMax` (`socket.request.max.bytes`) are refused. */
   constructor(options: { readonly frameBytesMax: number }) {
@@ -54,9 +57,16 @@ export class FrameSplitter {
     return this.#frame.subarray(0, this.#frameFilled)
   }
 
+  /** The next bytes may be put here, and are not copied when they are pushed. Undefined where fewer than `bytesMin` have room. */
+  lendRoom(bytesMin: number): Uint8Array | undefined {
+    if (this.roomBytes - this.#frameFilled < bytesMin) return undefined
+    this.#isLent = true
+    return this.#frame?.subarray(this.#frameFilled)
+  }
+
   /** The stream has ended. Gives back the room of a frame that will never be whole, without waiting for a collection. */
   discard(): void {
-    this.#frame?.buffer.transfer(0)
+    if (!this.#isLent) this.#frame?.buffer.transfer(0)
     this.#frame = undefined
     this.#frameFilled = 0
     this.#sizeFilled = 0
@@ -105,10 +115,11 @@ export class FrameSplitter {
   #fill(chunk: Uint8Array, at: number, frames: Uint8Array[]): number {
     const taken = Math.min(chunk.length - at, this.#frameSize - this.#frameFilled)
     const frame = this.#grown(this.#frameFilled + taken)
-    frame.set(chunk.subarray(at, at + taken), this.#frameFilled)
+    putBytes(frame, this.#frameFilled, chunk.subarray(at, at + taken))
     this.#frameFilled += taken
     if (this.#frameFilled === this.#frameSize) {
       frames.push(frame)
+      this.#isLent = false
       this.#frame = undefined
       this.#frameFilled = 0
     }

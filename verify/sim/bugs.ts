@@ -7,6 +7,7 @@ import { CONSENSUS_BUGS } from './bugs-consensus.ts'
 import { DAMAGE_BUGS } from './bugs-damage.ts'
 import { INSTALL_BUGS } from './bugs-installs.ts'
 import { LEVEL_BUGS } from './bugs-levels.ts'
+import { MEMORY_BUGS } from './bugs-memory.ts'
 import { NAME_BUGS } from './bugs-names.ts'
 import { SEQUENCE_BUGS } from './bugs-sequences.ts'
 import { STOPPING_BUGS } from './bugs-stopping.ts'
@@ -44,4 +45,5 @@ export const BUGS: readonly Bug[] = [
   ...STOPPING_BUGS,
   ...TIER_BUGS,
   ...NAME_BUGS,
+  ...MEMORY_BUGS,
 ]

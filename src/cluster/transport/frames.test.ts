@@ -71,3 +71,20 @@ test('arbitrary bytes never throw and never hold more than what is allowed', () 
     }),
   )
 })
+
+test('the rest of a payload may be put into its place, and is checked there', () => {
+  const payload = new Uint8Array(100).map((_, i) => i)
+  const frame = frameOf(payload)
+  const reader = new FrameReader({ frameBytesMax: 100 })
+  const withRest = (rest: Uint8Array): Uint8Array[] => {
+    assert.equal(reader.lendRoom(1), undefined)
+    reader.push(frame.subarray(0, -60))
+    assert.equal(reader.lendRoom(61), undefined)
+    const room = reader.lendRoom(60)!
+    room.set(rest)
+    return reader.push(room)
+  }
+  assert.deepEqual(withRest(frame.subarray(-60)), [payload])
+  assert.deepEqual(withRest(new Uint8Array(60)), [])
+  assert.match(reader.fault ?? '', /checksum/)
+})

@@ -2,6 +2,7 @@
 // sign of life and means nothing else.
 
 import { crc32c } from '../../base/crc32c.ts'
+import { putBytes } from '../../base/put-bytes.ts'
 
 export const FRAME_HEADER_BYTES = 8
 
@@ -36,6 +37,13 @@ export class FrameReader {
 
   get fault(): string | undefined {
     return this.#fault
+  }
+
+  /** The rest of a payload that has begun may be put here, if it has `bytesMin` or more. */
+  lendRoom(bytesMin: number): Uint8Array | undefined {
+    const payload = this.#payload
+    if (payload === undefined || payload.length - this.#payloadFilled < bytesMin) return undefined
+    return payload.subarray(this.#payloadFilled)
   }
 
   /**
@@ -79,7 +87,7 @@ export class FrameReader {
 
   #fill(payload: Uint8Array, chunk: Uint8Array, at: number, payloads: Uint8Array[]): number {
     const part = chunk.subarray(at, at + payload.byteLength - this.#payloadFilled)
-    payload.set(part, this.#payloadFilled)
+    putBytes(payload, this.#payloadFilled, part)
     this.#payloadFilled += part.byteLength
     if (this.#payloadFilled === payload.byteLength) {
       this.#payload = undefined

@@ -86,6 +86,7 @@ export class IncomingLink {
     context.opened(connection)
     connection.start({
       onData: (chunk) => this.#receive(chunk),
+      room: (bytesMin) => this.#standing?.frames.lendRoom(bytesMin),
       onClose: (error) => {
         context.gone(connection)
         options.onGone(this)

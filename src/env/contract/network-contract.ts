@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Env } from '../env.ts'
 import { NetError, type Connection, type NetListener } from '../network.ts'
+import { sendIntoRoom } from './room-contract.ts'
 
 export interface NetworkSubject {
   readonly server: Env
@@ -14,13 +15,26 @@ export interface NetworkSubject {
 
 export type WithNetwork = (body: (subject: NetworkSubject) => Promise<void>) => Promise<void>
 
-export function networkContract(name: string, withNetwork: WithNetwork): void {
+/** `usesRoom`: false for a network that takes no notice of where a receiver wants its bytes, as it may. */
+export function networkContract(
+  name: string,
+  withNetwork: WithNetwork,
+  { usesRoom = true } = {},
+): void {
   const check = (what: string, body: (subject: NetworkSubject) => Promise<void>): void => {
     test(`${name}: ${what}`, () => withNetwork(body))
   }
   listenContract(check)
   streamContract(check)
   endContract(check)
+  if (!usesRoom) return
+  check('most bytes arrive where the receiver wants them', async (subject) => {
+    const share = await sendIntoRoom(subject)
+    assert.ok(share > 0.5, `${share} of them`)
+  })
+  check('they keep their order where it pauses in between', async (subject) => {
+    for (const pauseEvery of [1, 3, 7]) await sendIntoRoom(subject, { pauseEvery })
+  })
 }
 
 type Check = (what: string, body: (subject: NetworkSubject) => Promise<void>) => void

@@ -4,6 +4,7 @@ import type { Socket } from 'node:net'
 import { assert } from '../../base/assert.ts'
 import { NetError, type Connection, type ConnectionHandlers, type NetAddress } from '../network.ts'
 import { plainHost } from './plain-host.ts'
+import { readInPlace, ROOM_BYTES_MIN } from './read-in-place.ts'
 
 const HIGH_MARK_BYTES = 1 << 20
 export const LOW_MARK_BYTES = 256 << 10
@@ -54,8 +55,14 @@ export class NodeConnection implements Connection {
       setImmediate(() => this.#finish())
       return
     }
+    const room = () => (this.#ending ? undefined : handlers.room?.(ROOM_BYTES_MIN))
+    let hadRoom = false
     this.#socket.on('data', (chunk: Uint8Array) => {
       if (!this.#ending) handlers.onData(chunk)
+      // Most connections never carry a large frame, and would gain nothing.
+      if (hadRoom || room() === undefined) return
+      hadRoom = true
+      readInPlace(this.#socket, room)
     })
     this.#socket.on('end', () => {
       if (!this.#ending) this.#end()

@@ -317,13 +317,21 @@ export class SimConnection implements Connection {
       if (segment?.kind === 'data') {
         const { byteLength } = segment.bytes
         this.#toPeer((peer) => peer.#acknowledge(byteLength))
-        if (!this.#deaf) this.#handlers?.onData(segment.bytes)
+        if (!this.#deaf) this.#handlers?.onData(this.#placed(segment.bytes))
       } else if (this.#endSent) {
         this.#finish()
       } else {
         this.#peerEnded()
       }
     }
+  }
+
+  /** The bytes go where the receiver wants them, if they fit there. */
+  #placed(bytes: Uint8Array): Uint8Array {
+    const room = this.#handlers?.room?.(bytes.length)
+    if (room === undefined) return bytes
+    room.set(bytes)
+    return room.subarray(0, bytes.length)
   }
 
   /** Reports the end at once; what is queued is still sent, then this side ends too. */
