@@ -282,3 +282,20 @@ test('a checkpoint that only spares the next start some work costs no journal fi
   assert.equal(refused, 1)
   assert.ok(!world.disk.calls.some(({ operation }) => operation === 'unlink'))
 })
+
+test('a long tail is written back where its file is to be recycled, and not from the newer files', async () => {
+  const world = new World()
+  const store = await world.open({ ...QUIET, journalBytesMax: 64 * 1024, copyForwardBytesMax: 0 })
+  const busy = create(store, 'busy')
+  const isWritten = (i: number): boolean =>
+    world.disk.calls.some(({ path }) => path.includes(`/quiet-${i}`) && path.endsWith('.log'))
+  let logs = 0
+  while (!isWritten(0)) {
+    assert.ok(logs < 100, 'nothing is recycled')
+    append(create(store, `quiet-${logs++}`))
+    const until = busy.hardState.term + 40
+    await vote(world, store, busy, () => busy.hardState.term >= until)
+  }
+  await world.pass(100)
+  assert.ok(!isWritten(logs - 2))
+})

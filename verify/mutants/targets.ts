@@ -77,12 +77,12 @@ const STORAGE: Target = {
     ordered: new Set(),
     counts: false,
   },
-  // The unit tests take some six seconds, a seed of the fuzz some 60 ms.
+  // The unit tests take half a minute on a slow processor, a seed of the fuzz a tenth of a second.
   stages: [
     {
       kind: 'unit',
       tests: [{ folder: 'src/storage', only: /^/ }],
-      timeoutMs: 30_000,
+      timeoutMs: 90_000,
     },
     { kind: 'fuzz', timeoutMs: 300_000 },
   ],
