@@ -29,6 +29,11 @@ class Bucket implements OlderRecords {
 }
 
 test('a full disk takes records again once old ones that are in the bucket have made room', async () => {
+  // With each of these, a writeback that fails takes the last room, which the snapshot needs.
+  for (const freeBytes of [100_000, 108_000, 140_000, 176_000]) await fillAndMakeRoom(freeBytes)
+})
+
+async function fillAndMakeRoom(freeBytes: number): Promise<void> {
   const world = new World()
   const store = await world.open({ tailCacheBytes: 1, freeBytesMin: 50_000 })
   const node = MultiRaft.alone({
@@ -53,7 +58,7 @@ test('a full disk takes records again once old ones that are in the bucket have 
     return true
   }
   for (let i = 0; i < 8; i++) assert.ok(await write())
-  files.capacityBytes = files.usedBytes + 100_000
+  files.capacityBytes = files.usedBytes + freeBytes
   while (await write()) assert.ok(commits.length < 1000)
   await world.pass(5000)
   assert.ok(host.storageFull)
@@ -74,4 +79,4 @@ test('a full disk takes records again once old ones that are in the bucket have 
   assert.ok(await write())
   const outcomes = await world.do(Promise.all(commits))
   assert.ok(outcomes.every((error) => error === ErrorCode.NONE))
-})
+}

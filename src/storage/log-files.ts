@@ -170,6 +170,7 @@ export class LogFiles {
     } catch (error) {
       if (!isDiskError(error, 'ENOSPC')) throw error
       this.#hooks.noteFull()
+      await this.#writer.takeBack(log.path, parts)
       return false
     }
     this.syncs += parts.length

@@ -100,6 +100,23 @@ export class SegmentWriter {
     if (created) await this.#disk.syncDirectory(directory)
   }
 
+  /**
+   * Frees what a `write` of these parts has left on a full disk; none of it counts. It took the last room, and old records can't go
+   * before a snapshot has found some.
+   */
+  async takeBack(directory: string, parts: readonly SegmentPart[]): Promise<void> {
+    for (const { segment, position } of parts) {
+      try {
+        await this.#files.use(segmentFile(directory, segment, 'log'), async (file) => {
+          if ((await file.size()) > position) await file.truncate(position)
+        })
+      } catch (error) {
+        // The write did not come as far as this file, or the file system needs room even for this.
+        if (!isDiskError(error, 'ENOENT') && !isDiskError(error, 'ENOSPC')) throw error
+      }
+    }
+  }
+
   forgetDirectory(directory: string): void {
     this.#directories.delete(directory)
   }
