@@ -8,6 +8,7 @@ import path from 'node:path'
 import { after, describe, test } from 'node:test'
 import kafkajs from 'kafkajs'
 import { killAll, NodeProcess } from '../node/node-process.ts'
+import { waitFor } from '../../src/chaos/processes/process.ts'
 import { VERSION } from '../../src/base/version.ts'
 import { type Container, ContainerEngine } from './container.ts'
 import { composeServices, type Service } from './compose.ts'
@@ -168,8 +169,8 @@ describe('a container', () => {
     const container = engine.start({ args: ['cluster', 'wait'] })
     // Until the command runs, nobody listens, and the signal has no effect.
     const timer = setInterval(() => void container.signal('SIGTERM'), 100)
-    assert.equal(await container.ended, 143, container.output)
-    clearInterval(timer)
+    const code = await container.ended.finally(() => clearInterval(timer))
+    assert.equal(code, 143, container.output)
   })
 })
 
@@ -204,7 +205,12 @@ test('the services of compose.yaml are a cluster that the host reaches', async (
   for (const [node, { healthcheck }] of nodes) {
     await node.said('is ready')
     const [, ...check] = healthcheck?.test ?? []
-    assert.equal((await node.execute(...check)).code, 0)
+    // An engine asks again, too: a node is not ready during an election.
+    await waitFor(
+      'a healthy node',
+      60_000,
+      async () => (await node.execute(...check)).code === 0 || undefined,
+    )
   }
   const brokers = ['localhost:19092', 'localhost:29092', 'localhost:39092']
   await produce('from the host', ...brokers)

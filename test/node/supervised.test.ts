@@ -1,7 +1,7 @@
 // A node under a supervisor, whose `systemd-notify` writes down what it is told.
 
 import assert from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
@@ -11,7 +11,9 @@ import { killAll, NodeProcess, root } from './node-process.ts'
 const folder = mkdtempSync(join(tmpdir(), 'chronik-supervised-'))
 after(() => {
   killAll()
-  rmSync(folder, { recursive: true, force: true })
+  // A notifier may outlive the node, and must not find the folder while that is removed.
+  renameSync(folder, `${folder}.gone`)
+  rmSync(`${folder}.gone`, { recursive: true, force: true })
 })
 
 test('a node tells when it serves, lives and stops', { timeout: 30_000 }, async () => {

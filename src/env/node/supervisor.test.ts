@@ -85,4 +85,7 @@ test('a relay that was killed is followed by another', async () => {
     supervisor?.tell('more')
     return heard().includes('more')
   })
+  // No notifier may still write to the folder when that is removed.
+  supervisor?.tell('end')
+  await until(() => heard().endsWith('end\n'))
 })

@@ -56,7 +56,9 @@ async function inSync({ cluster }: Bench, id: number): Promise<void> {
   const url = `http://127.0.0.1:${cluster.httpPort(id)}/readyz?in-sync`
   await waitFor(`${url} says yes`, BACK_MS_MAX, async () => {
     // Nobody answers before the node listens.
-    const answer = await fetch(url).catch(() => undefined)
+    const answer = await fetch(url, { signal: AbortSignal.timeout(BACK_MS_MAX) }).catch(
+      () => undefined,
+    )
     return answer?.status === 200 ? true : undefined
   })
 }
