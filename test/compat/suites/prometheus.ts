@@ -199,8 +199,8 @@ function filledIn(expr: string): string {
   return filled
 }
 
-/** Of listeners that encrypt: the watched cluster has none. */
-const OF_CERTIFICATES = 'chronik_certificate_left_seconds'
+/** The watched cluster has no listener that encrypts, and no backup runs beside it. */
+const NOT_THERE = ['chronik_certificate_left_seconds', 'chronik_backup_behind_seconds']
 
 async function quietAlerts({ prometheus }: Watched): Promise<void> {
   const rules = await prometheus.alertRules()
@@ -209,7 +209,7 @@ async function quietAlerts({ prometheus }: Watched): Promise<void> {
     equal({ health, lastError }, { health: 'ok', lastError: undefined }, name)
     for (const [selector] of query.matchAll(/\b(?:chronik_\w+|process_\w+|up\b)(?:\{[^}]*\})?/g)) {
       const isThere = (await prometheus.query(selector)).length > 0
-      check(isThere || selector === OF_CERTIFICATES, `${name}: there is no ${selector}`)
+      check(isThere || NOT_THERE.includes(selector), `${name}: there is no ${selector}`)
     }
   }
   const firing = rules.flatMap(({ alerts }) => alerts).filter(({ state }) => state === 'firing')
