@@ -3,6 +3,7 @@
 
 import { assert } from '../base/assert.ts'
 import { defaultOf, sameValue } from './defaults.ts'
+import { fieldWalk, type Values, type WalkedField } from './field-walks.ts'
 import {
   bytesCodec,
   checkLength,
@@ -17,8 +18,6 @@ import {
 import type { Reader } from './reader.ts'
 import type { Field, FieldOptions, StructNode, TypeNode } from './schema.ts'
 import { Writer } from './writer.ts'
-
-type Values = Record<string, unknown>
 
 export function compileStruct(node: StructNode, version: number, flexible: boolean): ValueCodec {
   return structCodec(node, { number: version, flexible }, { nullable: false })
@@ -68,12 +67,8 @@ function arrayCodec(element: ValueCodec, { flexible }: Version, options: Nullabi
   }
 }
 
-interface CompiledField {
-  readonly name: string
-  readonly codec: ValueCodec
+interface CompiledField extends WalkedField {
   readonly default: unknown
-  /** What is written when the field is left out; undefined when it must not be. */
-  readonly fallback: unknown
 }
 
 interface TaggedField extends CompiledField {
@@ -128,23 +123,15 @@ function structCodec(node: StructNode, version: Version, options: Nullability): 
   let bytesMin = version.flexible ? 1 : 0
   for (const field of plain) bytesMin += field.codec.bytesMin
 
+  const { read, write } = fieldWalk(plain, defaults)
   const decodeFields = (reader: Reader): Values => {
-    // Copying the defaults gives every value of the type the same shape, and lacking fields their default.
-    const value = { ...defaults }
-    for (const field of plain) {
-      reader.field = field.name
-      value[field.name] = field.codec.decode(reader)
-    }
+    const value = read(reader)
     if (version.flexible) decodeTagged(reader, tagged, value)
     return value
   }
   const encodeFields = (writer: Writer, value: Values): void => {
-    for (const field of absent) refuseAbsent(writer, field, value[field.name])
-    for (const field of plain) {
-      writer.field = field.name
-      const given = value[field.name]
-      field.codec.encode(writer, given === undefined ? field.fallback : given)
-    }
+    for (const field of absent) refuseAbsent(writer, field, value[field.name], defaults)
+    write(writer, value)
     if (version.flexible) encodeTagged(writer, tagged, value)
   }
   if (options.nullable) return nullableStruct(bytesMin, decodeFields, encodeFields)
@@ -207,6 +194,7 @@ function decodeTagged(reader: Reader, known: readonly TaggedField[], value: Valu
 }
 
 function encodeTagged(writer: Writer, tagged: readonly TaggedField[], value: Values): void {
+  if (tagged.length === 0) return writer.unsignedVarint(0)
   const isPresent = ({ name, default: standard }: TaggedField): boolean => {
     const given = value[name]
     return given !== undefined && !sameValue(given, standard)
@@ -224,8 +212,8 @@ function encodeTagged(writer: Writer, tagged: readonly TaggedField[], value: Val
   }
 }
 
-function refuseAbsent(writer: Writer, field: Field, given: unknown): void {
-  if (given === undefined || sameValue(given, defaultOf(field))) return
+function refuseAbsent(writer: Writer, field: Field, given: unknown, defaults: Values): void {
+  if (given === undefined || sameValue(given, defaults[field.name])) return
   writer.field = field.name
   writer.fail('set, but the version does not have it')
 }

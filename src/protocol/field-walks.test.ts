@@ -1,0 +1,14 @@
+// The codec where the process forbids code from text.
+
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import path from 'node:path'
+import { test } from 'node:test'
+
+test('the loop reads and writes all golden vectors, too', () => {
+  const golden = path.join(import.meta.dirname, 'golden.test.ts')
+  const { NODE_TEST_CONTEXT: _, ...env } = process.env
+  const flags = ['--disallow-code-generation-from-strings', '--test-reporter=tap']
+  const said = execFileSync(process.execPath, [...flags, golden], { env, encoding: 'utf8' })
+  assert.match(said, /^# pass [1-9]\d+\n# fail 0$/m)
+})
