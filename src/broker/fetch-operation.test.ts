@@ -108,3 +108,22 @@ test('a leadership that is lost while another partition is read from disk ends t
   fetch.cancel()
   assert.equal(found?.[0]?.answer.error, ErrorCode.NOT_LEADER_OR_FOLLOWER)
 })
+
+test('a fetch that waits gives back all that it has read, but for its answer', async (t) => {
+  const lent = new Set<object>()
+  class LendingLog extends ReplicatedLogDouble {
+    override read(request: ReadRequest): StoredBytes {
+      const read = { ...super.read(request), release: () => void lent.delete(read.chunks) }
+      lent.add(read.chunks)
+      return read
+    }
+  }
+  const { partition } = fixture({ log: new LendingLog() })
+  const batch = batchOf(['a'])
+  await produced(partition, batch.slice()).completed
+  const found = operation(t, [partition], { minBytes: 2 * batch.length }).fetch.run()
+  assert.equal(lent.size, 0)
+  await produced(partition, batch.slice()).completed
+  const [answered] = await found
+  assert.deepEqual([...lent], [answered?.answer.records?.chunks])
+})

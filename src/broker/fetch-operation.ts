@@ -147,6 +147,10 @@ export class FetchOperation {
     // While it was read from disk: nobody would cancel it any more.
     if (this.#cancelled) return found
     this.#bytes = sum
+    // The answer reads them again; what came from the object store is kept for it.
+    for (const [i, one] of found.entries()) {
+      if (this.#late?.of(i) !== one) one.answer.records?.release?.()
+    }
     return new Promise((resolve) => {
       this.#settle = resolve
       this.#wait(found, { readable, waitMs })
@@ -188,6 +192,7 @@ export class FetchOperation {
       // Its disk has let go of it meanwhile.
       if (isUrgent(answer) || answer.readElsewhere !== undefined) return this.#finish()
       const bytes = readableBytes(target, answer, target.maxBytes)
+      answer.records?.release?.()
       this.#bytes += bytes - watched.bytes
       watched.bytes = bytes
     }

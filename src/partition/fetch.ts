@@ -192,7 +192,9 @@ function readError(log: ReadableLog, request: FetchRequest, error: unknown): Err
 }
 
 function withinBounds(stored: StoredBytes, request: FetchRequest): StoredBytes | undefined {
-  return stored.bytes > request.maxBytes && !request.minOneBatch ? undefined : stored
+  if (stored.bytes <= request.maxBytes || request.minOneBatch) return stored
+  stored.release?.()
+  return undefined
 }
 
 /** OFFSET_OUT_OF_RANGE makes clients reset, so only a leader that has committed its epoch may say it (law R9). */

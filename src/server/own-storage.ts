@@ -28,7 +28,7 @@ export function openStorage(
     ...options.storage,
     directory: dataDir,
     metrics,
-    tailCacheBytes: config['chronik.tail.cache.bytes'],
+    tailCacheBytes: options.storage?.tailCacheBytes ?? config['chronik.tail.cache.bytes'],
     maxOpenFiles: config['chronik.open.files.max'],
     onJournalDamage: (damage) => damageRefusal(damage, options.cluster?.peers.length ?? 1),
   })

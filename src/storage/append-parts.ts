@@ -1,9 +1,6 @@
-// How an append is taken apart and kept: in pieces no larger than a segment, without holding on to larger buffers.
+// How an append is taken apart: in pieces no larger than a segment.
 
 import type { BatchSummary } from '../records/batch-header.ts'
-
-/** A piece this small is copied where it would keep a much larger buffer alive. */
-const COPY_BYTES_MAX = 64 * 1024
 
 /** Parts of at most `bytesMax` each, or of one batch: a segment is never larger than it must be. */
 export function splitBatches(
@@ -28,9 +25,4 @@ export function splitBatches(
   }
   parts.push({ bytes: batches.subarray(from, at), batches: current })
   return parts
-}
-
-export function detached(bytes: Uint8Array): Uint8Array {
-  const holdsMore = bytes.buffer.byteLength > 2 * bytes.length
-  return holdsMore && bytes.length <= COPY_BYTES_MAX ? new Uint8Array(bytes) : bytes
 }

@@ -176,6 +176,8 @@ export class Committer {
         break
       case 'truncate':
         this.#takeTruncate(group, log, op)
+        // All that is left of a chunk may be in the segment, and no writeback may follow.
+        log.tail.letGo(log.cleanBelow)
         break
       case 'install':
         this.#takeInstall(group, log, op)
@@ -185,7 +187,7 @@ export class Committer {
         this.#noteRemoved(log, op.offset)
         group.add(log, { type: op.kind, incarnation, offset: op.offset })
         // What was in the journal only may have gone with it.
-        log.tail.markClean(log.cleanBelow)
+        log.tail.letGo(log.cleanBelow)
         this.#filesFollow(group, log)
         break
       case 'drop':

@@ -20,7 +20,7 @@ import type { Piece } from './log-state.ts'
 import type { JournalMetrics } from './storage-metrics.ts'
 
 /** Blobs up to this size are copied into one buffer with the records; larger ones are written from where they lie. */
-const COPY_BYTES_MAX = 32 * 1024
+const COPY_BYTES_MAX = 8 * 1024
 const STAGING_KEPT_BYTES = 1024 * 1024
 
 export interface Blob {

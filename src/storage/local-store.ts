@@ -17,6 +17,7 @@ import { LogFiles } from './log-files.ts'
 import { LogReads } from './log-reads.ts'
 import { LogState } from './log-state.ts'
 import { Maintenance } from './maintenance.ts'
+import { NextReads } from './next-reads.ts'
 import type { NodeState } from './node-state.ts'
 import type { StoreEnv, StoreOptions } from './options.ts'
 import type { OpenedDirectory } from './recovery.ts'
@@ -40,7 +41,8 @@ import type { LevelAge } from './level-age.ts'
 import type { ReplacedDirectories } from './replaced-directories.ts'
 import { journalMetrics } from './storage-metrics.ts'
 import { beginAsSuspect, endSuspicion } from './suspicion.ts'
-import { LogTail, TailCache } from './tail-cache.ts'
+import { LogTail } from './log-tail.ts'
+import { TailCache } from './tail-cache.ts'
 
 /** A clean stop writes tails back for so long: each costs a sync, and some disks are slow. The journal keeps the rest. */
 const CLOSE_WRITEBACK_MS_MAX = 400
@@ -106,7 +108,7 @@ export class LocalStore implements Store {
       ensureDirectory: (path) => this.#segments.ensureDirectory(path),
     })
     const reader = new SegmentReader(this.#files, this.#indexes)
-    this.#reads = new LogReads(reader)
+    this.#reads = new LogReads(reader, new NextReads(timers, options.readAheadBytesMin))
     this.#space = new Space({
       disk,
       timers,
@@ -299,6 +301,7 @@ export class LocalStore implements Store {
     await this.#maintenance.checkpoint()
     await this.#maintenance.close()
     this.#space.close()
+    this.#reads.close()
     await this.#files.close()
     await this.#slots.close()
     // The next to open the directory must not meet this one in the same file.
@@ -335,10 +338,11 @@ export class LocalStore implements Store {
   #adopt(state: LogState, damage: readonly SegmentDamage[]): void {
     const log = this.#newLog(state, true)
     for (const each of damage) log.damages.note(each)
-    for (const { data, batches } of state.tail) {
+    state.tail = state.tail.map((piece) => {
+      const { data, batches } = piece
       assert(data !== undefined && batches !== undefined, 'recovery loaded the tails')
-      log.tail.append(data, batches)
-    }
+      return { ...piece, data: log.tail.append(data, batches) }
+    })
     this.#logs.set(state.id, log)
   }
 

@@ -11,11 +11,13 @@ import { Log } from './log.ts'
 import { LogFiles } from './log-files.ts'
 import { LogReads } from './log-reads.ts'
 import { LogState, type SegmentState } from './log-state.ts'
+import { NextReads } from './next-reads.ts'
 import { NodeState } from './node-state.ts'
 import { SegmentReader } from './segment-reader.ts'
 import { SegmentWriter } from './segment-writer.ts'
 import { SnapshotFiles } from './snapshots.ts'
-import { LogTail, TailCache } from './tail-cache.ts'
+import { LogTail } from './log-tail.ts'
+import { TailCache } from './tail-cache.ts'
 import { SMALL_LOG, testBatch } from './testing/batches.ts'
 import { World } from './testing/world.ts'
 
@@ -63,7 +65,7 @@ async function oneSegment(world: World) {
     },
     path,
     tail: new LogTail(new TailCache(0)),
-    reads: new LogReads(reader),
+    reads: new LogReads(reader, new NextReads(world.env.timers, Infinity)),
     snapshots: (owner, directory) =>
       new SnapshotFiles({ disk, logger, log: owner, directory, ready }),
     created: true,

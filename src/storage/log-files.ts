@@ -1,7 +1,7 @@
 // Everything that touches the segment files of a running store: direct writes, writeback of journaled tails, the files
 // that truncations, log starts and drops leave behind. One task at a time per log (`filesBusy`).
 
-import type { Offset } from '../base/brand.ts'
+import { asOffset, type Offset } from '../base/brand.ts'
 import { DiskError, type Disk } from '../env/disk.ts'
 import type { Host, Logger } from '../env/env.ts'
 import { isDiskError, unlinkIfThere } from './files.ts'
@@ -177,10 +177,13 @@ export class LogFiles {
     for (const part of parts) {
       this.#hooks.wrote(part.bytes)
       log.extents.push(extentOf(part))
+      // `flatMap` takes many times as long.
+      const batches = []
+      for (const piece of part.pieces) for (const batch of piece.batches) batches.push(batch)
       this.#indexes.onWritten(
         { directory: log.path, base: part.segment, intervalBytes: log.config.indexIntervalBytes },
         part.position,
-        part.pieces.flatMap((piece) => piece.batches),
+        batches,
       )
     }
     this.#sealRolled(log, parts)
@@ -267,7 +270,8 @@ export class LogFiles {
     await this.#files.forget(path)
     await this.#indexes.remove(log.path, base)
     for (const { baseOffset } of op.replaced) log.damages.healed(baseOffset)
-    log.tail.forget(op.replaced.at(-1)!.endOffset)
+    // Above a truncation or an install that waits for this swap, memory has other batches than the file, and nothing else has them.
+    log.tail.forget(asOffset(Math.min(op.replaced.at(-1)!.endOffset, log.cleanBelow)))
     log.truncations++
     log.swapping?.end()
     log.swapping = undefined
@@ -304,8 +308,7 @@ export async function listIfThere(disk: Disk, path: string): Promise<string[] | 
 }
 
 function writable(piece: Piece): WritablePiece {
-  const { data, batches } = piece
-  if (data === undefined || batches === undefined)
+  if (piece.data === undefined || piece.batches === undefined)
     throw new Error('a tail of a running store is loaded')
-  return { ...piece, data, batches }
+  return piece as WritablePiece
 }

@@ -12,7 +12,8 @@ import { fillerBatch, isFillerAt } from '../records/filler.ts'
 import type { IndexedSegment } from './index-store.ts'
 import type { Log } from './log.ts'
 import type { SegmentState } from './log-state.ts'
-import type { ReadHint } from './read-batches.ts'
+import type { NextReads } from './next-reads.ts'
+import type { FileRead, ReadHint } from './read-batches.ts'
 import { isDamage, type SegmentReader } from './segment-reader.ts'
 import type { SegmentDamage } from './find-damage.ts'
 import { StoreError, type ReadRequest, type SegmentInfo, type StoredBytes } from './store.ts'
@@ -22,10 +23,12 @@ const HINTS_MAX = 4096
 
 export class LogReads {
   readonly #reader: SegmentReader
+  readonly #next: NextReads
   /** Where sequential readers continue, newest last. Forgotten with every truncation. */
   readonly #hints = new Map<Log, { readonly truncations: number; readonly hints: ReadHint[] }>()
 
-  constructor(reader: SegmentReader) {
+  constructor(reader: SegmentReader, next: NextReads) {
+    this.#next = next
     this.#reader = reader
   }
 
@@ -148,6 +151,10 @@ export class LogReads {
     this.#hints.delete(log)
   }
 
+  close(): void {
+    this.#next.close()
+  }
+
   async #readFile(log: Log, request: ReadRequest): Promise<StoredBytes> {
     for (;;) {
       const memoryFrom = log.memoryStart
@@ -177,18 +184,19 @@ export class LogReads {
     request: ReadRequest,
     above?: SegmentDamage,
   ): Promise<StoredBytes | undefined> {
-    const { truncations } = log
-    const isCut = cutSince(log, segment)
-    const changed = (): boolean =>
-      log.truncations !== truncations || isCut() || log.dropped || request.from < log.localStart
+    const changed = changedSince(log, segment, request.from)
     const damage = log.damages.ofSegment(segment.baseOffset)
     try {
       const hint = this.#hint(log, segment, request.from)
       const how = { hint, damage: damage ?? above }
-      const result = await this.#reader.read(indexed(log, segment), request, how)
+      const goesOn = hint !== undefined && how.damage === undefined
+      const ahead = goesOn ? await this.#next.take(hint, request) : undefined
+      if (changed()) return undefined
+      const result = ahead ?? (await this.#reader.read(indexed(log, segment), request, how))
       if (changed()) return undefined
       checkEpochs(log, result.read)
       this.#remember(log, result.hint)
+      if (goesOn) this.#readAhead(log, segment, request, result)
       return result.read
     } catch (error) {
       if (changed()) return undefined
@@ -202,6 +210,19 @@ export class LogReads {
       if (log.damages.ofSegment(segment.baseOffset) === damage) throw corrupt(log, segment, error)
       return undefined
     }
+  }
+
+  /** The reader has asked for `asked`, and got `last`. */
+  #readAhead(log: Log, segment: SegmentState, asked: ReadRequest, last: FileRead): void {
+    const request = { ...asked, from: last.read.next }
+    if (request.from >= request.below || request.from >= segment.endOffset) return
+    this.#next.begin(last.hint, {
+      request,
+      // A batch comes whole, however little was asked for.
+      bytes: Math.max(request.maxBytes, last.read.bytes),
+      read: () => this.#reader.readAt(indexed(log, segment), request, last.hint),
+      isStale: changedSince(log, segment, request.from),
+    })
   }
 
   /** Looks through the whole segment; what it finds of the log is noted, and told to whoever listens. */
@@ -230,7 +251,9 @@ export class LogReads {
   #hint(log: Log, segment: SegmentState, offset: Offset): ReadHint | undefined {
     const known = this.#hints.get(log)
     if (known === undefined || known.truncations !== log.truncations) return undefined
-    return known.hints.find((hint) => hint.offset === offset && hint.segment === segment.baseOffset)
+    return known.hints.findLast(
+      (hint) => hint.offset === offset && hint.segment === segment.baseOffset,
+    )
   }
 
   #remember(log: Log, hint: ReadHint): void {
@@ -257,6 +280,13 @@ export function indexed(log: Log, segment: SegmentState): IndexedSegment {
     bytes: segment.bytes,
     intervalBytes: log.config.indexIntervalBytes,
   }
+}
+
+/** Tells whether what is read of the segment from `from` on, beginning now, may no longer be the log's. */
+function changedSince(log: Log, segment: SegmentState, from: Offset): () => boolean {
+  const { truncations } = log
+  const isCut = cutSince(log, segment)
+  return () => log.truncations !== truncations || isCut() || log.dropped || from < log.localStart
 }
 
 /** Tells whether a truncation that was accepted before the call has reached the segment's file since. */

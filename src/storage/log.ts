@@ -19,7 +19,7 @@ import { Level } from '../base/format-level.ts'
 import { type Position } from '../base/position.ts'
 import { type BatchSummary } from '../records/batch-header.ts'
 import { AcceptedStarts } from './accepted-starts.ts'
-import { detached, splitBatches } from './append-parts.ts'
+import { splitBatches } from './append-parts.ts'
 import { copyEpochs, type LogState, type SegmentState } from './log-state.ts'
 import type { Cleanup, QueuedOp, Mark, Replacement } from './log-op.ts'
 import type { SegmentDamage } from './find-damage.ts'
@@ -30,7 +30,7 @@ import { positionBelow } from './position-below.ts'
 import type { LogOwner } from './log-owner.ts'
 import type { LogReads } from './log-reads.ts'
 import { crcOfBatches, type Extent, type WritablePiece } from './segment-writer.ts'
-import type { LogTail } from './tail-cache.ts'
+import type { LogTail } from './log-tail.ts'
 import {
   StoreError,
   type Damage,
@@ -211,7 +211,7 @@ export class Log implements StoredLog {
     checkContiguous(this, batches, summary)
     this.#host.admit(batches.length)
     for (const part of splitBatches(batches, summary, this.#config.segmentBytes)) {
-      const bytes = detached(part.bytes)
+      const bytes = this.tail.append(part.bytes, part.batches)
       const end = asOffset(part.batches.at(-1)!.lastOffset + 1)
       let maxTimestampMs = -1
       for (const batch of part.batches)
@@ -226,7 +226,6 @@ export class Log implements StoredLog {
         batches: part.batches,
       }
       this.#end = { epoch: this.#end.epoch, offset: end }
-      this.tail.append(bytes, part.batches)
       this.#host.queued(bytes.length)
       const crc = checked ? crcOfBatches(piece) : undefined
       this.#push({ kind: 'append', piece, crc, after: this.#end, cut: false })

@@ -34,6 +34,8 @@ export interface StoreOptions {
   readonly queuedBytesMax: number
   /** Recent batches kept in memory beyond the journal-only ones. */
   readonly tailCacheBytes: number
+  /** A reader that goes through a segment in steps of this size or more finds its next step read already. */
+  readonly readAheadBytesMin: number
   readonly maxOpenFiles: number
   /** With less free space than this, an append is accepted only if the preallocated journal can hold it. */
   readonly freeBytesMin: number
@@ -66,6 +68,7 @@ export const STORE_DEFAULTS: Omit<StoreOptions, 'directory'> = {
   dirtyBytesMax: 96 * MIB,
   queuedBytesMax: 256 * MIB,
   tailCacheBytes: 32 * MIB,
+  readAheadBytesMin: 64 * KIB,
   maxOpenFiles: 2048,
   freeBytesMin: 256 * MIB,
   probeMs: 1000,

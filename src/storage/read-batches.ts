@@ -6,7 +6,7 @@ import type { DiskFile } from '../env/disk.ts'
 import { ATTRIBUTES_AT, BATCH_HEADER_BYTES, crcAt } from '../records/batch-header.ts'
 import { checkedSummary, scanBatches } from './batch-scan.ts'
 import type { IndexedSegment } from './index-store.ts'
-import type { ReadBuffers } from './read-buffers.ts'
+import type { MemoryPool } from './memory-pool.ts'
 import type { ScanStart } from './segment-index.ts'
 import { StoreError, type ReadRequest, type StoredBytes } from './store.ts'
 
@@ -18,6 +18,11 @@ export interface ReadHint {
   readonly segment: Offset
   readonly offset: Offset
   readonly position: number
+}
+
+export interface FileRead {
+  readonly read: StoredBytes
+  readonly hint: ReadHint
 }
 
 /** The first batch that is wanted. `bytes`: of it alone; 0 where that is not known. */
@@ -32,8 +37,8 @@ export async function readBatches(
   file: Pick<DiskFile, 'read'>,
   segment: IndexedSegment,
   request: ReadRequest,
-  how: { readonly start: ScanStart; readonly buffers: ReadBuffers },
-): Promise<{ readonly read: StoredBytes; readonly hint: ReadHint }> {
+  how: { readonly start: ScanStart; readonly buffers: MemoryPool },
+): Promise<FileRead> {
   const { start, buffers } = how
   const first =
     start.baseOffset === request.from

@@ -7,18 +7,18 @@ import type { FileCache } from './file-cache.ts'
 import { isDiskError } from './files.ts'
 import { findDamage, type SegmentDamage, type SuspectSegment } from './find-damage.ts'
 import type { IndexedSegment, IndexStore } from './index-store.ts'
-import { readBatches, type ReadHint } from './read-batches.ts'
-import { ReadBuffers } from './read-buffers.ts'
+import { type FileRead, readBatches, type ReadHint } from './read-batches.ts'
+import { MemoryPool } from './memory-pool.ts'
 import type { ScanStart } from './segment-index.ts'
 import { segmentFile } from './segment-files.ts'
-import { StoreError, type ReadRequest, type StoredBytes } from './store.ts'
+import { StoreError, type ReadRequest } from './store.ts'
 
 const START: ScanStart = { position: 0 }
 
 export class SegmentReader {
   readonly #files: FileCache
   readonly #indexes: IndexStore
-  readonly #buffers = new ReadBuffers()
+  readonly #buffers = new MemoryPool()
 
   constructor(files: FileCache, indexes: IndexStore) {
     this.#files = files
@@ -30,7 +30,7 @@ export class SegmentReader {
     segment: IndexedSegment,
     request: ReadRequest,
     how: { readonly hint: ReadHint | undefined; readonly damage: SegmentDamage | undefined },
-  ): Promise<{ readonly read: StoredBytes; readonly hint: ReadHint }> {
+  ): Promise<FileRead> {
     const path = segmentFile(segment.directory, segment.base, 'log')
     const { hint, damage } = how
     const buffers = this.#buffers
@@ -56,6 +56,14 @@ export class SegmentReader {
     await this.#indexes.distrust(segment.directory, segment.base)
     return this.#files.use(path, (file) =>
       readBatches(file, segment, request, { start: START, buffers }),
+    )
+  }
+
+  /** As `read` of a sound segment, but it fails where the hint is wrong, and changes nothing. */
+  readAt(segment: IndexedSegment, request: ReadRequest, hint: ReadHint): Promise<FileRead> {
+    const start = { position: hint.position, baseOffset: hint.offset }
+    return this.#files.use(segmentFile(segment.directory, segment.base, 'log'), (file) =>
+      readBatches(file, segment, request, { start, buffers: this.#buffers }),
     )
   }
 

@@ -86,7 +86,7 @@ export class SegmentWriter {
     let created = false
     for (const part of parts) {
       const path = segmentFile(directory, part.segment, 'log')
-      const chunks = part.pieces.map((piece) => piece.data)
+      const chunks = adjoined(part.pieces)
       if (part.position > 0) {
         await this.#files.use(path, async (file) => {
           await file.write(chunks, part.position)
@@ -149,6 +149,18 @@ export class SegmentWriter {
     await this.#disk.syncDirectory(this.#logsDirectory)
     this.#directories.add(directory)
   }
+}
+
+/** The bytes of the pieces in few chunks: most follow one another in memory, and one write takes a thousand chunks at most. */
+function adjoined(pieces: readonly WritablePiece[]): Uint8Array[] {
+  const runs: { readonly buffer: ArrayBufferLike; readonly at: number; bytes: number }[] = []
+  for (const { data } of pieces) {
+    const { buffer, byteOffset: at, length: bytes } = data
+    const last = runs.at(-1)
+    if (last?.buffer === buffer && last.at + last.bytes === at) last.bytes += bytes
+    else runs.push({ buffer, at, bytes })
+  }
+  return runs.map(({ buffer, at, bytes }) => new Uint8Array(buffer, at, bytes))
 }
 
 export function extentOf(part: SegmentPart): Extent {

@@ -133,9 +133,9 @@ export interface StoredLog {
   startEpoch(epoch: LeaderEpoch): void
   /**
    * Appends whole record batches, base offset and leader epoch already stamped, contiguous from `end.offset`, all of the
-   * epoch `end.epoch`. The bytes belong to the store afterwards and must not change. Throws StoreError `storage-full`
-   * while the disk is full; nothing is accepted then. `checked`: the CRCs in the batches have just been compared with their
-   * bytes, which need not be read once more for a checksum of the store's own.
+   * epoch `end.epoch`. The bytes must not change afterwards, since the store keeps very large ones where they are.
+   * Throws StoreError `storage-full` while the disk is full; nothing is accepted then. `checked`: the CRCs in the batches have just
+   * been compared with their bytes, which need not be read once more for a checksum of the store's own.
    */
   append(
     batches: Uint8Array,
@@ -255,7 +255,7 @@ export interface StoredBytes {
   readonly next: Offset
   /**
    * Gives the memory of the chunks back, to be used again: only for who knows that nobody reads them any more. Undefined where it
-   * is not lent; whoever does not call it leaves it to the garbage collector.
+   * is not lent; whoever does not call it leaves it to the garbage collector. Other readers may have the same memory.
    */
   readonly release?: () => void
 }

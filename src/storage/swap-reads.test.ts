@@ -6,7 +6,7 @@ import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import { fillerBatch } from '../records/filler.ts'
 import type { Damage } from './store.ts'
 import { SMALL_LOG, SMALL_STORE } from './testing/batches.ts'
-import { append, create, World } from './testing/world.ts'
+import { append, create, position, World } from './testing/world.ts'
 
 const LARGE = SMALL_STORE.directBytesMin + 500
 const FILE = '/data/logs/a.1/00000000000000000000.log'
@@ -50,4 +50,29 @@ test('a search that opens the new file before its swap is through reports no dam
   assert.equal(await world.do(committing), true)
   assert.equal(await world.do(reading), first.endOffset)
   assert.deepEqual(heard, [])
+})
+
+test('what was appended behind a truncation that waits for a swap is read from memory', async () => {
+  const world = new World()
+  const store = await world.open()
+  const log = create(store, 'a', { ...SMALL_LOG, segmentBytes: 3 * (LARGE + 100) })
+  for (let i = 0; i < 6; i++) append(log, LARGE)
+  await world.do(store.flush())
+  const rewriter = await world.do(log.rewriteSegments({ from: asOffset(0), to: asOffset(3) }))
+  assert.ok(rewriter !== undefined)
+  for (const at of [0, 1, 2]) {
+    await world.do(rewriter.write(fillerBatch(asOffset(at), asOffset(at), asLeaderEpoch(1))))
+  }
+  world.disk.holds = ({ operation }) => operation === 'rename'
+  const committing = rewriter.commit({ tombstonesRemovedBelow: asOffset(0) })
+  await world.pass(100)
+  assert.equal(world.disk.held, 1)
+  log.truncate(position(1, 1))
+  log.startEpoch(asLeaderEpoch(2))
+  const appended = [append(log), append(log), append(log)]
+  world.disk.release()
+  assert.equal(await world.do(committing), true)
+  const request = { from: asOffset(1), below: asOffset(4), maxBytes: 1 << 20 }
+  const { chunks } = await world.do((async () => log.read(request))())
+  assert.deepEqual(Buffer.concat(chunks), Buffer.concat(appended))
 })

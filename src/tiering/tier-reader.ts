@@ -12,7 +12,7 @@ import { batchesIn, lastOffsetAt, leaderEpochAt } from '../records/batch-header.
 import type { OlderRecords } from '../replicated/older-records.ts'
 import { scanBatches } from '../storage/batch-scan.ts'
 import { readBatches } from '../storage/read-batches.ts'
-import type { ReadBuffers } from '../storage/read-buffers.ts'
+import type { MemoryPool } from '../storage/memory-pool.ts'
 import type { ScanStart } from '../storage/segment-index.ts'
 import {
   type ReadRequest,
@@ -33,7 +33,7 @@ export interface TierReaders {
   readonly cache: ObjectCache
   readonly indexes: TieredIndexes
   readonly lists: { open(manifest: string): Promise<TierList> }
-  readonly buffers: ReadBuffers
+  readonly buffers: MemoryPool
   readonly partBytes: number
   readonly log: QuietLog
 }

@@ -6,7 +6,7 @@ import type { Env } from '../env/env.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import type { OlderRecords } from '../replicated/older-records.ts'
-import { ReadBuffers } from '../storage/read-buffers.ts'
+import { MemoryPool } from '../storage/memory-pool.ts'
 import { CacheFiles } from './cache-files.ts'
 import { ObjectCache } from './object-cache.ts'
 import { TieredIndexes } from './read-indexes.ts'
@@ -60,7 +60,7 @@ export class TierReading {
       cache,
       lists,
       indexes: new TieredIndexes(cache),
-      buffers: new ReadBuffers(),
+      buffers: new MemoryPool(),
       partBytes: options.partBytes ?? CACHED_PART_BYTES,
     }
   }

@@ -1,7 +1,13 @@
-// Planted errors of memory: bytes that a connection has delivered don't stay as they were.
+// Planted errors of memory: bytes that somebody still has don't stay as they were.
 
+import { asOffset } from '../../src/base/brand.ts'
 import type { Connection, Network } from '../../src/env/network.ts'
+import { LogTail } from '../../src/storage/log-tail.ts'
 import type { Bug } from './bugs.ts'
+import { replace } from './replace.ts'
+
+/** Memory is used again as soon as its batches are in a segment, and they are there soon. */
+const REUSING = { storage: { tailCacheBytes: 0, directBytesMin: 1 } }
 
 export const MEMORY_BUGS: readonly Bug[] = [
   {
@@ -14,6 +20,13 @@ export const MEMORY_BUGS: readonly Bug[] = [
       const connect: Network['connect'] = (...given) => env.network.connect(...given)
       return { ...env, network: { connect, listen } }
     },
+  },
+  {
+    name: 'clean-too-early',
+    what: 'an extent makes all of a log clean, also what waits for its write',
+    needs: REUSING,
+    plant: () =>
+      replace(LogTail.prototype, 'markClean', (_, markClean) => markClean(asOffset(2 ** 50))),
   },
 ]
 

@@ -81,6 +81,7 @@ export interface Conditions {
   /** Where there are two builds. */
   readonly upgradeDelayMs?: number
   readonly stopWaitMs?: number
+  readonly storage?: Plan['storage']
 }
 
 export interface PlannedFault {
@@ -223,7 +224,11 @@ export function makePlan(
     segmentBytes: chance.pick([8 * KIB, 32 * KIB, 128 * KIB, 1024 * KIB]),
     metadataSnapshotRecords: chance.split('snapshots').pick([2, 5, 20, 100, 50_000]),
     compactionMs: chance.split('compaction').pick([50, 300, 300, 2_000]),
-    storage: { ...planStorage(chance), ...(isTiered ? planClosing(chance.split('closing')) : {}) },
+    storage: {
+      ...planStorage(chance),
+      ...(isTiered ? planClosing(chance.split('closing')) : {}),
+      ...conditions.storage,
+    },
     tiering: isTiered ? planTiering(chance.split('tiering')) : undefined,
     lastCut: chance.chance(0.6),
     lastStop: chance.chance(0.3),
@@ -356,5 +361,8 @@ function planStorage(chance: Prng): Plan['storage'] {
     freeBytesMin: 1024 * KIB,
     probeMs: 200,
     idleWritebackMs: chance.pick([200, 2_000, 10_000]),
+    // With a small one memory is used again all the time, and readers go to the disk.
+    tailCacheBytes: chance.split('cache').pick([0, 32, 65_536, 65_536]) * KIB,
+    readAheadBytesMin: 1,
   }
 }

@@ -260,23 +260,39 @@ export function listen(life: Life, log: StoredLog, model: LogModel): void {
   })
 }
 
+/** The last read of a log ended here, and asked for so much. */
+const readers = new WeakMap<StoredLog, { readonly next: number; readonly maxBytes: number }>()
+/** It was read from a log, and is given back at its next read. */
+const borrowed = new WeakMap<StoredLog, { readonly bytes: StoredBytes; readonly was: Buffer }>()
+
+function borrow(log: StoredLog, bytes: StoredBytes): void {
+  const last = borrowed.get(log)
+  borrowed.set(log, { bytes, was: Buffer.concat(bytes.chunks) })
+  if (last === undefined) return
+  expect(last.was.equals(Buffer.concat(last.bytes.chunks)), `lent memory of ${log.id} has changed`)
+  last.bytes.release?.()
+}
+
 export const read: Operation = (life, log, model) => {
   const { chance } = life
   const { image } = model
-  const from = chance.between(image.localStart, image.end)
+  const drawn = chance.between(image.localStart, image.end)
+  // Half of the readers go on where the last one was, for which the store reads ahead.
+  const last = readers.get(log)
+  const goesOn = last && drawn % 2 === 0 && last.next >= image.localStart && last.next < image.end
+  const from = goesOn ? last.next : drawn
   const borders = image.batches.map((batch) => batch.last + 1).filter((border) => border > from)
   const below = borders.length === 0 ? image.end : chance.pick(borders)
-  const maxBytes = chance.pick([1, 200, 3_000, 1 << 20])
+  const drawnBytes = chance.pick([1, 200, 3_000, 1 << 20])
+  const maxBytes = goesOn ? last.maxBytes : drawnBytes
   const { accepted } = model
   const untouched = (): boolean => model.accepted === accepted && !model.dropped
   const result = log.read({ from: asOffset(from), below: asOffset(below), maxBytes })
   count(life, result instanceof Promise ? 'read from disk' : 'read from memory')
   const check = (bytes: StoredBytes): void => {
     checkRead({ before: image, now: model.image }, { from, below, maxBytes }, bytes)
-    if (bytes.release === undefined) return
-    // Nobody else may see what happens to memory that is lent to this reader.
-    for (const chunk of bytes.chunks) chunk.fill(0xff)
-    bytes.release()
+    readers.set(log, { next: bytes.next, maxBytes })
+    borrow(log, bytes)
   }
   if (!(result instanceof Promise)) {
     check(result)

@@ -83,6 +83,7 @@ export function makePlan(chance: Prng, options: FuzzOptions): Plan {
       dirtyBytesMax: chance.pick([4_000, 16_000, 64_000]),
       queuedBytesMax: chance.pick([20_000, 200_000]),
       tailCacheBytes: chance.pick([0, 2_000, 20_000]),
+      readAheadBytesMin: 1,
       maxOpenFiles: chance.pick([4, 8, 64]),
       freeBytesMin: 4_096,
       probeMs: chance.pick([5, 20]),

@@ -29,6 +29,7 @@ import { withTimeout } from './with-timeout.ts'
 
 type Request = RequestOf<typeof produce>
 type Response = ResponseInputOf<typeof produce>
+type Asked = Request['topicData'][number]['partitionData'][number]
 type TopicAnswer = Response['responses'][number]
 
 interface PartitionAnswer {
@@ -196,7 +197,10 @@ class ProduceOperation {
     this.#topics = topicData.map(({ name, topicId, partitionData }) => ({
       name,
       topicId,
-      partitionResponses: partitionData.map(({ index, records, restoreAt }) => {
+      partitionResponses: partitionData.map((asked: { -readonly [K in keyof Asked]: Asked[K] }) => {
+        const { index, records, restoreAt } = asked
+        // The request is kept until it is answered. The log has a copy, so the frame can go with the next young objects.
+        asked.records = null
         const of = { topic: name, topicId, index }
         const partition = this.#find(of)
         if (typeof partition === 'number') return this.#refused(of, partition, null)

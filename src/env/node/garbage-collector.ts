@@ -11,6 +11,9 @@
 //
 // The young generation is collected by several threads at once by default. Little of it survives here, so that they need more
 // processor time to share the work than to do it, and they take it from the threads that write to the disk.
+//
+// What arrives from the network is garbage as soon as the log has copied it, but V8 frees it only when some hundred megabytes have come
+// together. It takes that bound from the capacity flag; the young generation's own size is set when the process starts.
 
 /** Versions of V8 that have the flags; others would remark upon them. */
 const KNOWN_BY = /^13\./
@@ -18,6 +21,7 @@ export const FLAGS = [
   '--external-memory-accounted-in-global-limit',
   '--heap-growing-percent=150',
   '--no-parallel-scavenge',
+  '--scavenger-max-new-space-capacity-mb=8',
 ]
 
 /** For the whole process, from now on. Loads a module of Node for it, which takes some milliseconds. */

@@ -1,0 +1,47 @@
+// Memory that is used again.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { MemoryPool } from './memory-pool.ts'
+
+const MIB = 1024 * 1024
+
+test('memory is lent to one reader at a time, and used again', () => {
+  const buffers = new MemoryPool()
+  const [one, two] = [buffers.lend(1000), buffers.lend(1000)]
+  assert.equal(one.bytes.length, 1000)
+  assert.notEqual(one.bytes.buffer, two.bytes.buffer)
+  one.release()
+  one.release()
+  const again = buffers.lend(900)
+  assert.equal(again.bytes.length, 900)
+  assert.equal(again.bytes.buffer, one.bytes.buffer)
+  assert.notEqual(buffers.lend(900).bytes.buffer, one.bytes.buffer)
+  two.release()
+  assert.notEqual(buffers.lend(1025).bytes.buffer, two.bytes.buffer, 'it has no room for that')
+})
+
+test('no more than 16 MB are kept', () => {
+  const buffers = new MemoryPool()
+  const lent = Array.from({ length: 20 }, () => buffers.lend(MIB))
+  for (const { release } of lent) release()
+  const known = new Set(lent.map(({ bytes }) => bytes.buffer))
+  const again = Array.from({ length: 20 }, () => buffers.lend(MIB))
+  assert.equal(again.filter(({ bytes }) => known.has(bytes.buffer)).length, 16)
+})
+
+test('a buffer is long enough, and a quarter longer at most', () => {
+  const pool = new MemoryPool()
+  for (const length of [256, 257, 511, 512, 513, 16_383, 16_385, 1_000_000, MIB, MIB + 1]) {
+    const taken = pool.take(length).length
+    assert.ok(taken >= length && taken <= 1.25 * length, `${taken} for ${length}`)
+  }
+})
+
+test('sizes that are no longer given back make room for those that are', () => {
+  const pool = new MemoryPool()
+  for (const memory of Array.from({ length: 16 }, () => pool.take(MIB))) pool.giveBack(memory)
+  const small = pool.take(1000)
+  pool.giveBack(small)
+  assert.equal(pool.take(1000), small)
+})

@@ -1,0 +1,57 @@
+// Memory for records that is used again once nobody reads it any more. With a new buffer for each read or append, V8 would collect the
+// garbage of its whole heap after every few dozen megabytes, which costs more than the reads and appends do.
+
+export interface Lent {
+  /** As many bytes as were asked for; they hold whatever was there before. */
+  readonly bytes: Uint8Array
+  /** Gives the memory back. Nobody may look at it afterwards. Who never calls it leaves it to the garbage collector. */
+  readonly release: () => void
+}
+
+const KEPT_BYTES_MAX = 16 * 1024 * 1024
+const BUFFER_BYTES_MIN = 256
+
+export class MemoryPool {
+  /** The size that was given back longest ago comes first. Of each size the newest comes last: the processor's caches know it best. */
+  readonly #free = new Map<number, Uint8Array[]>()
+  #freeBytes = 0
+
+  lend(length: number): Lent {
+    const memory = this.take(length)
+    let isLent = true
+    const release = (): void => {
+      if (isLent) this.giveBack(memory)
+      isLent = false
+    }
+    return { bytes: memory.subarray(0, length), release }
+  }
+
+  /** The buffer may be a quarter longer than was asked for, and holds whatever was there before. */
+  take(length: number): Uint8Array {
+    const size = sizeFor(length)
+    const found = this.#free.get(size)?.pop()
+    if (found === undefined) return new Uint8Array(size)
+    this.#freeBytes -= size
+    return found
+  }
+
+  /** `memory` is what `take` gave. Nobody may look at it afterwards. */
+  giveBack(memory: Uint8Array): void {
+    const ofSize = this.#free.get(memory.length) ?? []
+    ofSize.push(memory)
+    this.#free.delete(memory.length)
+    this.#free.set(memory.length, ofSize)
+    this.#freeBytes += memory.length
+    for (const [size, buffers] of this.#free) {
+      while (this.#freeBytes > KEPT_BYTES_MAX && buffers.pop()) this.#freeBytes -= size
+      if (this.#freeBytes <= KEPT_BYTES_MAX) return
+    }
+  }
+}
+
+/** There are four sizes from each power of two to the next. */
+function sizeFor(length: number): number {
+  if (length <= BUFFER_BYTES_MIN) return BUFFER_BYTES_MIN
+  const step = 2 ** (29 - Math.clz32(length))
+  return Math.ceil(length / step) * step
+}
