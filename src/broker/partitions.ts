@@ -269,6 +269,7 @@ export class Partitions {
       directory: directoryOf(topic.image, index),
       config: logConfigOf(topic.config),
       voters: this.#votersOf(topic.image, index),
+      commitMayWait: true,
     }
   }
 

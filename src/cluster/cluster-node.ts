@@ -21,6 +21,7 @@ import type { LivenessHandlers } from './liveness/liveness-options.ts'
 import { type BuildFacts, PeerLevels } from './peer-levels.ts'
 import type { Encryption } from './transport/encryption.ts'
 import { StopOrder } from './stop-order.ts'
+import type { FrameNotes } from './transport/frames.ts'
 import { type Lane, type NodeIdentity, type PeerAddress, Transport } from './transport/transport.ts'
 
 export interface ClusterTiming {
@@ -240,8 +241,8 @@ export class ClusterNode {
   }
 
   /** False: not taken. Control frames that are not taken are lost, as on a broken connection. */
-  send(to: NodeId, lane: Lane, frame: readonly Uint8Array[]): boolean {
-    return this.#transport?.send(to, lane, frame) ?? false
+  send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameNotes): boolean {
+    return this.#transport?.send(to, lane, frame, notes) ?? false
   }
 
   /** Who takes the connections by which other nodes are Kafka clients of this one; before that they end at once. */

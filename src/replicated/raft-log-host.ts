@@ -100,11 +100,12 @@ export class RaftLogHost implements LogHost {
     return opening
   }
 
-  async #open({ id, directory, config, voters, clusterId }: LogSpec): Promise<ReplicatedLog> {
+  async #open({ voters, clusterId, ...spec }: LogSpec): Promise<ReplicatedLog> {
+    const { id } = spec
     try {
       const descriptor = { voters, ...(clusterId === undefined ? {} : { clusterId }) }
       const logs: RaftLog[] = []
-      const group = await this.#node.open({ id, directory, config, descriptor }, (made) => {
+      const group = await this.#node.open({ ...spec, descriptor }, (made) => {
         const log = new RaftLog(made, this.#host, this.#metrics)
         logs.push(log)
         return log

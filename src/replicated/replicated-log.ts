@@ -204,6 +204,8 @@ export interface LogSpec {
   }
   /** Preferred order; the first is the preferred leader. They count when the replica is created, once and for all (law R7). */
   readonly voters: readonly Voter[]
+  /** Nobody waits for its followers to hear of a commit, so they may hear a tenth of a second later. */
+  readonly commitMayWait?: boolean
   /** Of the metadata log only. */
   readonly clusterId?: string
 }

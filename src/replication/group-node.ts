@@ -1,6 +1,7 @@
 // What a replica of a group is made with, and what it needs of its node; `MultiRaft` is one.
 
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
+import type { FrameNotes } from '../cluster/transport/frames.ts'
 import type { Clock, Random } from '../env/env.ts'
 import type { Limiter } from '../env/limiter.ts'
 import type { Writer } from '../protocol/writer.ts'
@@ -32,9 +33,11 @@ export interface GroupNode {
   /** A writer with the head of a frame of the groups in it. */
   groupFrame(): Writer
   /** False: not taken. Control frames that are not taken are lost, as on a broken connection. */
-  send(to: NodeId, lane: Lane, frame: readonly Uint8Array[]): boolean
+  send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameNotes): boolean
   /** `pump` the group at the end of this turn. */
   markDirty(group: RaftGroup): void
+  /** Has `tellCommit` of the group called a little later. */
+  commitWaits(group: RaftGroup): void
   deadlineMoved(group: RaftGroup): void
   claim(group: LogId, epoch: LeaderEpoch): void
   unclaim(group: LogId): void
@@ -50,5 +53,7 @@ export interface GroupOptions {
   readonly node: GroupNode
   readonly stored: StoredLog
   readonly descriptor: GroupDescriptor
+  /** Nobody waits for its followers to hear of a commit: that may go with the next records, and needs no message of its own. */
+  readonly commitMayWait?: boolean
   readonly listenerOf: (group: RaftGroup) => GroupListener
 }

@@ -46,7 +46,7 @@ export class RaftGroup {
   #nodeFit = true
   #closed = false
 
-  constructor({ node, stored, descriptor, listenerOf }: GroupOptions) {
+  constructor({ node, stored, descriptor, listenerOf, commitMayWait }: GroupOptions) {
     this.id = stored.id
     this.stored = stored
     this.voters = descriptor.voters
@@ -74,6 +74,7 @@ export class RaftGroup {
       stored,
       raft: this.#raft,
       again: () => node.markDirty(this),
+      commitWaits: commitMayWait === true ? () => node.commitWaits(this) : undefined,
       defer: (to) => this.#deferred(to),
       snapshotWanted: () => this.#listener.snapshotWanted(),
     })
@@ -306,6 +307,11 @@ export class RaftGroup {
   /** Sends the followers what there is for them. Called once a turn, after `markDirty`. */
   pump(): void {
     if (!this.#closed) this.#replication.pump()
+  }
+
+  /** Sends the commit to those followers that no records have brought it to. Called after `commitWaits`. */
+  tellCommit(): void {
+    if (!this.#closed) this.#replication.tellCommit()
   }
 
   /** Law R9: this leadership stood at some moment after the call. */

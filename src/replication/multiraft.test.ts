@@ -104,6 +104,10 @@ test('damaged bytes are fetched from the leader again, and a damaged leader hand
   // So large that they go straight to their segment.
   for (const text of names(6)) await group.commit(text, 80_000)
   await group.allHold(names(6))
+  // A bit that is flipped in a file which does not count yet is no damage.
+  await group.until('durable', () =>
+    group.members.every((one) => one.group!.stored.durable.offset === 6),
+  )
   const leader = await group.leader()
   const follower = group.members.find((member) => member !== leader)!
   for (const member of [follower, leader]) {
@@ -166,6 +170,9 @@ test('a damaged range that lacks removed tombstones is not patched: the replica 
     await group.restart(follower)
     await group.leader()
     const { stored } = follower.group!
+    // It may have begun anew, and forgotten the damage, before the read ends.
+    let wasDamaged = stored.damage !== undefined
+    stored.onDamage(() => (wasDamaged = true))
     // It gives what lies before the damage, or fails.
     const read = async (): Promise<void> => {
       try {
@@ -175,7 +182,7 @@ test('a damaged range that lacks removed tombstones is not patched: the replica 
       }
     }
     await simulation.settle(read())
-    assert.ok(stored.damage !== undefined)
+    assert.ok(wasDamaged)
     let suspect = false
     await group.until('whole', () => {
       suspect ||= follower.raft.suspect

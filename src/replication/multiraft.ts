@@ -7,6 +7,7 @@ import { voterOf } from '../base/directory-id.ts'
 import { isKnown, KNOWN_LEVELS } from '../base/format-level.ts'
 import { ClusterNode, type ClusterHandlers } from '../cluster/cluster-node.ts'
 import { FrameKind } from '../cluster/frame-kinds.ts'
+import type { FrameNotes } from '../cluster/transport/frames.ts'
 import type { Lane, NodeIdentity } from '../cluster/transport/transport.ts'
 import type { Clock, Random } from '../env/env.ts'
 import { Limiter } from '../env/limiter.ts'
@@ -37,6 +38,8 @@ export interface GroupSpec {
   readonly directory: string
   readonly config: LogConfig
   readonly descriptor: GroupDescriptor
+  /** See `GroupOptions`. */
+  readonly commitMayWait?: boolean
 }
 
 /** Snapshots that are sent at a time: to whichever nodes, of whichever groups. */
@@ -173,7 +176,7 @@ export class MultiRaft implements GroupNode {
   async open(spec: GroupSpec, listenerOf: (group: RaftGroup) => GroupListener): Promise<RaftGroup> {
     assert(!this.#closed, () => `open ${spec.id} on a closed node`)
     assert(!this.#groups.has(spec.id), () => `${spec.id} is open already`)
-    const { id, directory, config } = spec
+    const { id, directory, config, commitMayWait = false } = spec
     const stored =
       this.store.get(id) ??
       this.store.create(id, { directory, config, descriptor: encodeDescriptor(spec.descriptor) })
@@ -191,7 +194,13 @@ export class MultiRaft implements GroupNode {
       ),
       () => `${id}: this node's directory is not a voter`,
     )
-    const group: RaftGroup = new RaftGroup({ node: this, stored, descriptor, listenerOf })
+    const group: RaftGroup = new RaftGroup({
+      node: this,
+      stored,
+      descriptor,
+      listenerOf,
+      commitMayWait,
+    })
     this.#groups.set(id, group)
     if (!this.cluster.fit) group.setFit(false)
     group.start()
@@ -233,13 +242,17 @@ export class MultiRaft implements GroupNode {
     return writer
   }
 
-  send(to: NodeId, lane: Lane, frame: readonly Uint8Array[]): boolean {
-    return this.cluster.send(to, lane, frame)
+  send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameNotes): boolean {
+    return this.cluster.send(to, lane, frame, notes)
   }
 
   markDirty(group: RaftGroup): void {
     // A node by itself has nobody to send to.
     if (this.cluster.liveness !== undefined) this.#wakeups.markDirty(group)
+  }
+
+  commitWaits(group: RaftGroup): void {
+    this.#wakeups.commitWaits(group)
   }
 
   deadlineMoved(group: RaftGroup): void {

@@ -302,3 +302,100 @@ test('a read that fails for any other reason ends the process', async () => {
   await turn()
   assert.deepEqual(group.takeTrace(), ['a read of fake failed: Error: broken'])
 })
+
+// What followers share, and what need not be said at once
+
+test('followers at one place share one read, which is given back when both have taken it', () => {
+  const group = new LoneGroup().established()
+  const before = group.log.lent
+  group.write()
+  group.group.pump()
+  const [one, other] = group.takeSent()
+  assert.deepEqual([one?.to, other?.to, group.log.lent], [2, 3, before + 1])
+  one?.onTaken?.()
+  assert.equal(group.log.lent, before + 1)
+  other?.onTaken?.()
+  assert.equal(group.log.lent, before)
+  group.takes = () => false
+  group.write()
+  group.group.pump()
+  assert.equal(group.log.lent, before, 'what no lane took is given back, too')
+})
+
+test('followers at different places, or of which one is asked, get frames of their own', () => {
+  const group = new LoneGroup().established()
+  let taken = 0
+  group.takes = () => taken++ !== 1
+  group.write()
+  group.group.pump()
+  group.takeSent()
+  group.write()
+  group.group.pump()
+  const appends = () =>
+    group.takeSent().map(({ message }) => {
+      assert.ok(message.kind === 'append')
+      return [message.prev.offset, message.batches.length, message.probe]
+    })
+  assert.deepEqual(appends(), [
+    [7, 1, false],
+    [6, 2, false],
+  ])
+  group.goesDown(3)
+  group.comesUp(3)
+  group.write()
+  group.group.pump()
+  assert.deepEqual(appends(), [
+    [8, 1, false],
+    [8, 1, true],
+  ])
+})
+
+/** A record is committed, and no follower has heard so. */
+function withNewCommit(commitMayWait: boolean): LoneGroup {
+  const group = new LoneGroup({ commitMayWait }).established()
+  group.write()
+  group.group.pump()
+  group.sync()
+  group.ack(2)
+  group.takeSent()
+  group.takeTrace()
+  return group
+}
+
+const commitsSent = (group: LoneGroup): number[] =>
+  group
+    .takeSent()
+    .flatMap(({ message }) => (message.kind === 'append' ? message.commit.offset : []))
+
+test('a commit is told at once, unless it may wait: then later, or with the next records', () => {
+  const urgent = withNewCommit(false)
+  urgent.group.pump()
+  assert.deepEqual(commitsSent(urgent), [7, 7])
+  const [quiet, busy] = [withNewCommit(true), withNewCommit(true)]
+  quiet.group.pump()
+  assert.deepEqual(quiet.takeTrace(), ['commit waits', 'commit waits'])
+  quiet.group.tellCommit()
+  assert.deepEqual(commitsSent(quiet), [7, 7])
+  busy.write()
+  busy.group.pump()
+  assert.deepEqual(commitsSent(busy), [7, 7])
+  busy.group.tellCommit()
+  assert.deepEqual(commitsSent(busy), [])
+})
+
+test('a new epoch, a question and a log start never wait with the commit', () => {
+  const elected = new LoneGroup({ commitMayWait: true })
+  elected.lead()
+  elected.takeSent()
+  elected.group.pump()
+  assert.deepEqual(elected.takeKinds(), ['append to 2', 'append to 3'])
+  const asking = withNewCommit(true)
+  asking.goesDown(3)
+  asking.comesUp(3)
+  asking.group.pump()
+  assert.deepEqual(asking.takeKinds(), ['append to 3'])
+  const trimmed = withNewCommit(true)
+  void trimmed.group.advanceLogStart(asOffset(7))
+  trimmed.group.pump()
+  assert.deepEqual(trimmed.takeKinds(), ['append to 2', 'append to 3'])
+})

@@ -7,7 +7,8 @@ import type { InstallPlan, SendPlan } from '../raft/events.ts'
 import type { Raft } from '../raft/raft.ts'
 import type { StoredBytes, StoredLog } from '../storage/store.ts'
 import { StoreError } from '../storage/store.ts'
-import { encodeGroupMessage, type WireBatch } from './group-codec.ts'
+import { AppendFrame, type AppendPlan } from './append-frame.ts'
+import type { WireBatch } from './group-codec.ts'
 import type { GroupNode } from './group-node.ts'
 import { OutgoingInstalls } from './outgoing-installs.ts'
 
@@ -15,8 +16,6 @@ import { OutgoingInstalls } from './outgoing-installs.ts'
 const MESSAGE_BYTES_MAX = 1 << 20
 /** Bytes that one follower of one group may have on the way: sent, not yet durable there. */
 const WINDOW_BYTES_MAX = 8 << 20
-
-type AppendPlan = Extract<SendPlan, { kind: 'append' }>
 
 interface Peer {
   reading: boolean
@@ -32,9 +31,12 @@ export class Replication {
   readonly #stored: StoredLog
   readonly #raft: Raft<WireBatch>
   readonly #again: () => void
+  readonly #commitWaits: (() => void) | undefined
   readonly #defer: (to: NodeId) => void
   readonly #installs: OutgoingInstalls
   readonly #peers = new Map<NodeId, Peer>()
+  /** They were made in the present pumping, during which the core's log and commit stay as they are. */
+  readonly #frames: AppendFrame[] = []
 
   constructor(options: {
     readonly node: GroupNode
@@ -43,6 +45,8 @@ export class Replication {
     readonly raft: Raft<WireBatch>
     /** Has `pump` called again, in a later turn. */
     readonly again: () => void
+    /** Has `tellCommit` called a little later. Undefined: followers hear of each commit at once. */
+    readonly commitWaits: (() => void) | undefined
     readonly defer: (to: NodeId) => void
     readonly snapshotWanted: () => boolean
   }) {
@@ -51,12 +55,22 @@ export class Replication {
     this.#stored = options.stored
     this.#raft = options.raft
     this.#again = options.again
+    this.#commitWaits = options.commitWaits
     this.#defer = options.defer
     this.#installs = new OutgoingInstalls({ ...options, ready: options.again })
   }
 
   pump(): void {
-    for (const node of this.#raft.followers.keys()) this.#pumpTo(node)
+    this.#pumpAll(this.#commitWaits)
+  }
+
+  tellCommit(): void {
+    this.#pumpAll(undefined)
+  }
+
+  #pumpAll(commitWaits: (() => void) | undefined): void {
+    for (const node of this.#raft.followers.keys()) this.#pumpTo(node, commitWaits)
+    this.#closeFrames()
   }
 
   acknowledged(node: NodeId, durable: Position): void {
@@ -87,7 +101,7 @@ export class Replication {
     this.#again()
   }
 
-  #pumpTo(node: NodeId): void {
+  #pumpTo(node: NodeId, commitWaits: (() => void) | undefined): void {
     const peer = this.#peer(node)
     if (peer.snapshotAsked) {
       const plan = this.#startPlan
@@ -100,17 +114,25 @@ export class Replication {
       if (plan === undefined) return
       if (plan.kind === 'install') {
         if (!this.#sendInstall(node, plan)) return
-      } else if (plan.below === plan.from) {
-        if (!this.#sendAppend(node, plan, undefined)) return
+      } else if (commitWaits !== undefined && this.#isCommitAlone(node, plan)) {
+        return commitWaits()
       } else if (!this.#readAndSend(node, peer, plan)) {
         return
       }
     }
   }
 
+  #isCommitAlone(node: NodeId, { from, below, starts, probe }: AppendPlan): boolean {
+    if (from < below || starts.length > 0 || probe) return false
+    return this.#raft.followers.get(node)?.logStartSent === this.#raft.appendFields.logStart
+  }
+
   /** False: stop pumping for now. */
   #readAndSend(node: NodeId, peer: Peer, plan: AppendPlan): boolean {
+    const made = this.#frames.find((frame) => frame.carriesOut(plan))
+    if (made !== undefined) return this.#sendAppend(node, made)
     const { from, below } = plan
+    if (from === below) return this.#sendAppend(node, this.#frameOf(plan, undefined))
     const read = () => this.#stored.read({ from, below, maxBytes: MESSAGE_BYTES_MAX })
     let bytes: StoredBytes | Promise<StoredBytes>
     try {
@@ -123,7 +145,7 @@ export class Replication {
       this.#readFailed(peer, error)
       return false
     }
-    if (!(bytes instanceof Promise)) return this.#sendAppend(node, plan, bytes)
+    if (!(bytes instanceof Promise)) return this.#sendAppend(node, this.#frameOf(plan, bytes))
     peer.reading = true
     const sent = bytes.then((found) => this.#readDone(node, peer, plan, found))
     sent.catch((error: unknown) => this.#readFailed(peer, error))
@@ -136,8 +158,10 @@ export class Replication {
     // What was read while tombstones went is not whole (law R10).
     const now = this.#next(node)
     const same = now?.kind === 'append' && comparePositions(now.prev, plan.prev) === 0
-    if (same && !this.#sendAppend(node, { ...plan, probe: now.probe }, bytes)) return
-    this.#pumpTo(node)
+    if (!same || this.#sendAppend(node, this.#frameOf({ ...plan, probe: now.probe }, bytes))) {
+      this.#pumpTo(node, this.#commitWaits)
+    }
+    this.#closeFrames()
   }
 
   /** A log that is being closed, or whose bytes moved away, is no concern of replication; its damage is told elsewhere. */
@@ -148,21 +172,23 @@ export class Replication {
     if (error.code === 'offset-out-of-range' || error.code === 'not-local') this.#again()
   }
 
-  #sendAppend(node: NodeId, plan: AppendPlan, read: StoredBytes | undefined): boolean {
-    const { prev, starts, probe } = plan
-    const epoch = starts.at(-1)?.epoch ?? prev.epoch
-    const writer = this.#node.groupFrame()
-    encodeGroupMessage(
-      writer,
-      this.#group,
-      { kind: 'append', ...this.#raft.appendFields, prev, starts, probe, batches: [] },
-      read?.chunks,
-    )
-    if (!this.#node.send(node, 'data', writer.finish())) return false
-    const upTo: Position = { epoch, offset: read?.next ?? plan.from }
+  /** The frame is there for other followers until the pumping ends. */
+  #frameOf(plan: AppendPlan, read: StoredBytes | undefined): AppendFrame {
+    const of = { node: this.#node, group: this.#group, raft: this.#raft }
+    const frame = new AppendFrame(of, plan, read)
+    this.#frames.push(frame)
+    return frame
+  }
+
+  #closeFrames(): void {
+    for (const frame of this.#frames.splice(0)) frame.close()
+  }
+
+  #sendAppend(node: NodeId, frame: AppendFrame): boolean {
+    if (!frame.sendTo(node)) return false
+    const { upTo, bytes } = frame
     this.#raft.sent(node, upTo)
     const peer = this.#peer(node)
-    const bytes = read?.bytes ?? 0
     if (bytes > 0) {
       peer.inFlight.push({ upTo, bytes })
       peer.inFlightBytes += bytes

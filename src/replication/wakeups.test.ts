@@ -21,6 +21,10 @@ class Group {
     this.#trace.push(this.#name)
   }
 
+  tellCommit(): void {
+    this.#trace.push(`commit ${this.#name}`)
+  }
+
   pump(): void {
     this.#trace.push(`pump ${this.#name}`)
   }
@@ -89,4 +93,27 @@ test('thousands that wait go in the order of their deadlines', async () => {
   for (const ms of deadlines) wakeups.deadlineMoved(new Group(String(ms), ms, trace))
   await time.pass(400)
   assert.deepEqual(trace, deadlines.toSorted((a, b) => a - b).map(String))
+})
+
+test('commits that wait are told together within a tenth of a second, but not of a group that is shut', async () => {
+  const time = new ManualTimers()
+  const wakeups = new Wakeups({ clock: time, timers: time })
+  const trace: string[] = []
+  const [first, second, shut] = ['first', 'second', 'shut'].map(
+    (name) => new Group(name, Infinity, trace),
+  )
+  wakeups.commitWaits(first!)
+  await time.pass(99)
+  for (const group of [first!, second!, shut!]) wakeups.commitWaits(group)
+  wakeups.shut(shut!)
+  assert.deepEqual(trace.splice(0), [])
+  await time.pass(1)
+  assert.deepEqual(trace.splice(0), ['commit first', 'commit second'])
+  wakeups.commitWaits(second!)
+  await time.pass(100)
+  assert.deepEqual(trace.splice(0), ['commit second'])
+  wakeups.commitWaits(first!)
+  wakeups.close()
+  await time.pass(100)
+  assert.deepEqual(trace, [])
 })

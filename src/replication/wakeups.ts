@@ -9,7 +9,10 @@ const TICK_MS = 10
 /** Groups that may begin an election in one tick: thousands at once would drown the heartbeats. */
 const WOKEN_PER_TICK_MAX = 64
 
-type Group = Pick<RaftGroup, 'deadlineMs' | 'pump' | 'tick'>
+/** A commit that may wait for the next records does so for this long at most. */
+const COMMIT_WAIT_MS = 100
+
+type Group = Pick<RaftGroup, 'deadlineMs' | 'pump' | 'tellCommit' | 'tick'>
 
 interface Due {
   readonly group: Group
@@ -20,6 +23,8 @@ export class Wakeups {
   readonly #env: { readonly clock: Clock; readonly timers: Timers }
   readonly #dirty = new Set<Group>()
   readonly #restless = new Set<Group>()
+  readonly #untold = new Set<Group>()
+  #telling: Timer | undefined
   #pumping: Timer | undefined
   #ticking: Timer | undefined
 
@@ -38,6 +43,17 @@ export class Wakeups {
     })
   }
 
+  /** Its `tellCommit` is called with those of all others, so their messages leave together. */
+  commitWaits(group: Group): void {
+    this.#untold.add(group)
+    this.#telling ??= this.#env.timers.after(COMMIT_WAIT_MS, () => {
+      this.#telling = undefined
+      const untold = [...this.#untold]
+      this.#untold.clear()
+      for (const each of untold) each.tellCommit()
+    })
+  }
+
   /** `tick` it when its deadline has come. */
   deadlineMoved(group: Group): void {
     this.#restless.add(group)
@@ -47,11 +63,13 @@ export class Wakeups {
   shut(group: Group): void {
     this.#dirty.delete(group)
     this.#restless.delete(group)
+    this.#untold.delete(group)
   }
 
   close(): void {
     this.#pumping?.cancel()
     this.#ticking?.cancel()
+    this.#telling?.cancel()
   }
 
   #tickSoon(): void {

@@ -114,7 +114,9 @@ test('a group of two voters stays suspect, and the status and the log say so', a
   assert.ok((suspects()?.replicas ?? 0) > 0)
   await cluster.until('all others are whole', () => suspects()?.replicas === 1, 20_000)
   assert.deepEqual(suspects(), { replicas: 1, stuck: 1 })
-  assert.ok(lines.some((line) => line.includes('fewer than three voters stay suspects')))
+  // The log hears of it at the node's next look at its suspects.
+  const isSaid = () => lines.some((line) => line.includes('fewer than three voters stay suspects'))
+  await cluster.until('the log says so', isSaid, 2_500)
   assert.equal(cluster.node(1).admin.view().suspects, undefined)
   // What it creates from now on is new, and whole.
   await cluster.create('after', { assignments: ALL })

@@ -97,6 +97,6 @@ export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
   'multiraft.ts /MultiRaft/open never: suspect': 'what is suspect is saved as it is',
   'sending.ts /Replication/sendAppend always: bytes > 0':
     'what has no bytes takes nothing of the window',
-  'sending.ts /Replication/pumpTo never: plan.below === plan.from':
+  'sending.ts /Replication/readAndSend never: from === below':
     'a read of nothing, at the end of the log, answers with nothing, from memory',
 }

@@ -6,14 +6,24 @@ import { putBytes } from '../../base/put-bytes.ts'
 
 export const FRAME_HEADER_BYTES = 8
 
-/** The header of the frame whose payload is these chunks. */
-export function frameHeader(payload: readonly Uint8Array[]): Uint8Array {
-  let length = 0
+/** What the sender of a frame may say beside its payload. */
+export interface FrameNotes {
+  /** It is the `payloadCrc`, which need not be computed for each node that gets the same frame. */
+  readonly crc?: number
+  /** It is called once the payload's memory may be used again; perhaps never, and not for a frame that was not queued. */
+  readonly onTaken?: (() => void) | undefined
+}
+
+export function payloadCrc(payload: readonly Uint8Array[]): number {
   let crc = 0
-  for (const chunk of payload) {
-    length += chunk.byteLength
-    crc = crc32c(chunk, crc)
-  }
+  for (const chunk of payload) crc = crc32c(chunk, crc)
+  return crc
+}
+
+/** The header of the frame whose payload is these chunks. */
+export function frameHeader(payload: readonly Uint8Array[], crc = payloadCrc(payload)): Uint8Array {
+  let length = 0
+  for (const chunk of payload) length += chunk.byteLength
   const header = new Uint8Array(FRAME_HEADER_BYTES)
   writeU32(header, 0, length)
   writeU32(header, 4, crc)

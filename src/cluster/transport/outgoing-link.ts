@@ -4,6 +4,7 @@ import { assert } from '../../base/assert.ts'
 import type { Timer } from '../../env/env.ts'
 import { NetError, NO_ENCRYPTION, OTHER_KEY, type Connection } from '../../env/network.ts'
 import { keyFor, shouldEncrypt } from './encryption.ts'
+import type { FrameNotes } from './frames.ts'
 import { DiallerHandshake, type DiallerStep, type HandshakeFault } from './handshake.ts'
 import { SendQueue } from './send-queue.ts'
 import { type ReachFault, reachFaultOf } from './unreached.ts'
@@ -100,9 +101,9 @@ export class OutgoingLink {
   }
 
   /** False: over the high mark. */
-  send(frame: readonly Uint8Array[]): boolean {
+  send(frame: readonly Uint8Array[], notes?: FrameNotes): boolean {
     assert(this.#queue !== undefined, 'frames follow the handshake')
-    return this.#queue.push(frame)
+    return this.#queue.push(frame, notes)
   }
 
   /** Where nothing was sent since it was last called, sends a sign of life. */

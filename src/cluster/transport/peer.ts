@@ -8,6 +8,7 @@
 import type { LogFields } from '../../env/env.ts'
 import type { Lane, NodeIdentity, PeerAddress, PeerState } from './transport.ts'
 import { Dialler } from './dialler.ts'
+import type { FrameNotes } from './frames.ts'
 import type { IncomingLink, IncomingOwner, LinkRefusal } from './incoming-link.ts'
 import type { DialFault, OutgoingLink, OutgoingOwner } from './outgoing-link.ts'
 import { hostPort } from '../../base/hosts.ts'
@@ -113,10 +114,10 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
   }
 
   /** False: not up, the lane does not stand yet, or it is over its high mark. */
-  send(lane: Lane, frame: readonly Uint8Array[]): boolean {
+  send(lane: Lane, frame: readonly Uint8Array[], notes?: FrameNotes): boolean {
     if (this.identity === undefined) return false
     const link = this.#session?.outgoing.get(lane)
-    if (link !== undefined) return link.send(frame)
+    if (link !== undefined) return link.send(frame, notes)
     this.#wantsData = true
     return false
   }

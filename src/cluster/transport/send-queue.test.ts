@@ -14,9 +14,11 @@ class FakeConnection implements Connection {
   readonly remote = { host: 'far', port: 1 }
   readonly local = { host: 'near', port: 2 }
   readonly writes: (readonly Uint8Array[])[] = []
+  readonly onTaken: ((() => void) | undefined)[] = []
   pendingBytes = 0
 
-  write(chunks: readonly Uint8Array[]): boolean {
+  write(chunks: readonly Uint8Array[], onTaken?: () => void): boolean {
+    this.onTaken.push(onTaken)
     this.writes.push(chunks)
     for (const chunk of chunks) this.pendingBytes += chunk.byteLength
     return this.pendingBytes <= 1 << 20
@@ -100,4 +102,21 @@ test('what is queued at the end leaves with finish and is dropped with end', asy
   await ended.simulation.run()
   assert.equal(ended.connection.writes.length, 0)
   assert.equal(ended.queue.pendingBytes, 0)
+})
+
+test('the sender of a frame is told once the connection has taken its last byte', async () => {
+  const { simulation, connection, queue } = setUp()
+  const told: string[] = []
+  const large = new Uint8Array(1 << 20)
+  queue.push([Uint8Array.of(1)], { onTaken: () => told.push('small') })
+  queue.push([large, large], { onTaken: () => told.push('large') })
+  await simulation.run()
+  assert.deepEqual([connection.writes.length, told.length], [1, 0])
+  connection.onTaken[0]?.()
+  assert.deepEqual(told, ['small'])
+  connection.pendingBytes = 0
+  queue.drained()
+  assert.deepEqual(told, ['small'])
+  connection.onTaken[1]?.()
+  assert.deepEqual(told, ['small', 'large'])
 })

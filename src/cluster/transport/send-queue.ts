@@ -4,7 +4,7 @@
 import { assert } from '../../base/assert.ts'
 import type { Timer, Timers } from '../../env/env.ts'
 import type { Connection } from '../../env/network.ts'
-import { FRAME_HEADER_BYTES, frameHeader } from './frames.ts'
+import { FRAME_HEADER_BYTES, frameHeader, type FrameNotes } from './frames.ts'
 
 /** At most about this much is handed over at once; a connection's high mark is as large. */
 const HAND_OVER_BYTES = 1 << 20
@@ -22,6 +22,10 @@ export class SendQueue {
   readonly #options: SendQueueOptions
   #chunks: Uint8Array[] = []
   #bytes = 0
+  /** So many bytes were handed over in all. */
+  #handedBytes = 0
+  /** Each is told once the connection has taken that many bytes in all. */
+  #awaiting: { readonly bytes: number; readonly onTaken: () => void }[] = []
   #flush: Timer | undefined
   /** The connection said no; its onDrain comes. */
   #blocked = false
@@ -38,20 +42,22 @@ export class SendQueue {
     return this.#bytes + (this.#ended ? 0 : this.#options.connection.pendingBytes)
   }
 
-  /** False: past the high mark, nothing was queued. The chunks must not change afterwards. */
-  push(payload: readonly Uint8Array[]): boolean {
+  /** False: past the high mark, nothing was queued. The chunks must not change until `onTaken` is called. */
+  push(payload: readonly Uint8Array[], notes?: FrameNotes): boolean {
     if (this.#ended) return false
     if (this.pendingBytes > this.#options.highMarkBytes) {
       this.#refused = true
       return false
     }
-    const header = frameHeader(payload)
+    const header = frameHeader(payload, notes?.crc)
     this.#chunks.push(header)
     this.#bytes += FRAME_HEADER_BYTES
     for (const chunk of payload) {
       this.#chunks.push(chunk)
       this.#bytes += chunk.byteLength
     }
+    const onTaken = notes?.onTaken
+    if (onTaken) this.#awaiting.push({ bytes: this.#handedBytes + this.#bytes, onTaken })
     this.#active = true
     if (!this.#blocked) this.#flush ??= this.#options.timers.soon(() => this.flush())
     return true
@@ -95,6 +101,7 @@ export class SendQueue {
     this.#flush = undefined
     this.#chunks = []
     this.#bytes = 0
+    this.#awaiting = []
   }
 
   #handOver(): void {
@@ -115,6 +122,17 @@ export class SendQueue {
       this.#chunks = []
     }
     this.#bytes -= bytes
-    if (!this.#options.connection.write(chunks)) this.#blocked = true
+    this.#handedBytes += bytes
+    if (!this.#options.connection.write(chunks, this.#whenTaken())) this.#blocked = true
+  }
+
+  /** Returns what tells the senders of the frames that are now handed over whole. */
+  #whenTaken(): (() => void) | undefined {
+    const count = this.#awaiting.findLastIndex(({ bytes }) => bytes <= this.#handedBytes) + 1
+    if (count === 0) return undefined
+    const handed = this.#awaiting.splice(0, count)
+    return () => {
+      for (const { onTaken } of handed) onTaken()
+    }
   }
 }

@@ -20,6 +20,7 @@ import type { HandshakeFailure } from './handshake.ts'
 import { dialClient } from './client-lane.ts'
 import { marked } from './cluster-mark.ts'
 import { transportEncryption, type Encryption } from './encryption.ts'
+import type { FrameNotes } from './frames.ts'
 import { NONCE_BYTES } from './handshake-messages.ts'
 import { IncomingLink } from './incoming-link.ts'
 import { PeerLinks } from './peer.ts'
@@ -204,16 +205,16 @@ export class Transport {
   }
 
   /**
-   * Queues one frame (1 to `frameBytesMax` bytes, in any number of chunks, which must not change afterwards); it is
+   * Queues one frame (1 to `frameBytesMax` bytes, in any number of chunks, which must not change until `onTaken`); it is
    * written together with the others of this event-loop turn. False: nothing was queued, since the peer is not up or the
    * lane is over its high mark; `onPeerUp` or `onDrain` tells when to try again.
    */
-  send(to: NodeId, lane: Lane, frame: readonly Uint8Array[]): boolean {
+  send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameNotes): boolean {
     const bytes = frame.reduce((sum, chunk) => sum + chunk.byteLength, 0)
     assert(bytes > 0 && bytes <= this.#context.frameBytesMax, () => `a frame of ${bytes} bytes`)
     const peer = this.#peers.get(to)
     assert(peer !== undefined, () => `node ${to} is not a peer`)
-    return !this.#closed && peer.send(lane, frame)
+    return !this.#closed && peer.send(lane, frame, notes)
   }
 
   /** A connection to the peer's Kafka protocol, by which this node is its client. Fails with NetError (see `dialClient`). */

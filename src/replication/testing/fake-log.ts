@@ -208,6 +208,9 @@ export class FakeLog implements StoredLog {
     this.#onDamage = listener
   }
 
+  /** So many reads have not been given back. */
+  lent = 0
+
   read(request: ReadRequest): StoredBytes | Promise<StoredBytes> {
     if (request.from < this.logStart)
       throw new StoreError('offset-out-of-range', `${request.from} is below the log start`)
@@ -294,7 +297,8 @@ export class FakeLog implements StoredLog {
       size += bytes.length
       next = asOffset(summary.lastOffset + 1)
     }
-    return { chunks, bytes: size, next }
+    this.lent++
+    return { chunks, bytes: size, next, release: () => void this.lent-- }
   }
 }
 

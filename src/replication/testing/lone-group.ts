@@ -15,6 +15,7 @@ import { decodeGroupMessage, encodeGroupMessage, type WireBatch } from '../group
 import type { GroupListener } from '../group-listener.ts'
 import type { GroupNode } from '../group-node.ts'
 import { DEFAULT_TIMING } from '../options.ts'
+import { type FrameNotes, payloadCrc } from '../../cluster/transport/frames.ts'
 import type { Lane } from '../../cluster/transport/transport.ts'
 import { at, FakeLog, type FakeLogOptions, oneRecord, show } from './fake-log.ts'
 
@@ -25,6 +26,7 @@ export interface LoneGroupOptions extends FakeLogOptions {
   readonly level?: number
   /** Named by the test where it starts the group itself. */
   readonly started?: boolean
+  readonly commitMayWait?: boolean
 }
 
 export interface Sent {
@@ -32,6 +34,8 @@ export interface Sent {
   readonly lane: Lane
   readonly message: Message<WireBatch>
   readonly bytes: Uint8Array
+  /** The connection says that it has the frame. */
+  readonly onTaken: FrameNotes['onTaken']
 }
 
 /** Replica 1. Its log holds epoch 1 from 0 on, all of it durable. */
@@ -75,6 +79,7 @@ export class LoneGroup {
           directoryId: `d${i + 1}`,
         })),
       },
+      commitMayWait: options.commitMayWait ?? false,
       listenerOf: (group) => this.#listener(group, tell),
     })
     if (started) this.group.start()
@@ -241,8 +246,9 @@ export class LoneGroup {
         writer.int8(FrameKind.GROUP)
         return writer
       },
-      send: (to, lane, frame) => this.#send(to, lane, frame, tell),
+      send: (to, lane, frame, notes) => this.#send({ to, lane, ...notes }, frame, tell),
       markDirty: () => tell('dirty'),
+      commitWaits: () => tell('commit waits'),
       deadlineMoved: ({ deadlineMs }) => {
         this.deadlineMs = deadlineMs
       },
@@ -263,17 +269,17 @@ export class LoneGroup {
   }
 
   #send(
-    to: NodeId,
-    lane: Lane,
+    { to, lane, crc, onTaken }: { readonly to: NodeId; readonly lane: Lane } & FrameNotes,
     frame: readonly Uint8Array[],
     tell: (what: string) => void,
   ): boolean {
+    assert(crc === undefined || crc === payloadCrc(frame), 'the checksum of the frame')
     const reader = new Reader(Buffer.concat(frame))
     assert(reader.uint8() === FrameKind.GROUP, 'a frame of the groups')
     const { message, bytes } = decodeGroupMessage(reader)
     if (!this.takes(lane)) return false
     tell(`send ${message.kind} to ${to}`)
-    this.sent.push({ to, lane, message, bytes })
+    this.sent.push({ to, lane, message, bytes, onTaken })
     return true
   }
 }
