@@ -399,3 +399,19 @@ test('a new epoch, a question and a log start never wait with the commit', () =>
   trimmed.group.pump()
   assert.deepEqual(trimmed.takeKinds(), ['append to 2', 'append to 3'])
 })
+
+test('a follower that has caught up with an older epoch gets the start of the new one at once', () => {
+  const group = new LoneGroup({ commitMayWait: true })
+  group.lead()
+  group.group.pump()
+  const epochs = [{ epoch: term(1), start: asOffset(0) }]
+  const lacks = { prev: at(1, 6), end: at(1, 3), epochs, logStart: asOffset(0) }
+  group.receive(2, { kind: 'mismatch', term: term(2), ...lacks })
+  group.group.pump()
+  group.ack(2, { durable: at(1, 6), accepted: at(1, 6) })
+  group.takeSent()
+  group.group.pump()
+  const [sent] = group.takeSent()
+  assert.ok(sent?.message.kind === 'append')
+  assert.deepEqual([sent.message.starts.length, sent.message.probe], [1, false])
+})

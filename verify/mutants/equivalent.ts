@@ -95,6 +95,8 @@ export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
   'multiraft.ts /MultiRaft/groupsWith always: nodeId === peer':
     'a group takes no notice of a node that is none of its voters',
   'multiraft.ts /MultiRaft/open never: suspect': 'what is suspect is saved as it is',
+  'append-frame.ts /AppendFrame/sendTo always: this.#release':
+    'a frame without lent memory has nothing to give back when it is taken',
   'sending.ts /Replication/sendAppend always: bytes > 0':
     'what has no bytes takes nothing of the window',
   'sending.ts /Replication/readAndSend never: from === below':

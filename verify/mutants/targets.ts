@@ -171,13 +171,14 @@ const RAFT: Target = {
     ordered: new Set(['carryOut']),
     counts: true,
   },
-  // Each takes about a second, the last ten and more. Consensus knows nothing of the groups on a node, whose tests rely on it.
+  // Each takes about a second, the last ten and more; a slow processor needs ten times as long. Consensus knows nothing of the groups
+  // on a node, whose tests rely on it.
   stages: [
     {
       kind: 'unit',
       tests: [{ folder: 'src/raft', only: /^(?!random)/ }],
       files: /^src\/raft\//,
-      timeoutMs: 6_000,
+      timeoutMs: 30_000,
     },
     {
       kind: 'unit',
@@ -186,7 +187,7 @@ const RAFT: Target = {
         { folder: 'src/cluster', only: /^/ },
       ],
       files: /^src\/(?:replication|cluster)\/[^/]+$/,
-      timeoutMs: 8_000,
+      timeoutMs: 40_000,
     },
     {
       kind: 'unit',
