@@ -100,15 +100,18 @@ export async function orInstall(
   const asRoot = process.getuid?.() === 0
   const apt = (args: readonly string[]) =>
     asRoot ? run('apt-get', args, aptOptions) : run('sudo', ['-n', 'apt-get', ...args], aptOptions)
+  let complaint = ''
   try {
     if ((await apt(install)).code !== 0) {
       await apt(['update'])
-      await apt(install)
+      const { stderr } = await apt(install)
+      complaint = /^E: (.*)/m.exec(stderr)?.[1] ?? ''
     }
   } catch (error) {
     return `no ${packages[0]}: ${error instanceof Error ? error.message.split('\n')[0] : String(error)}`
   }
-  return (await there()) ? undefined : `no ${packages[0]}: apt-get could not install it`
+  if (await there()) return undefined
+  return `no ${packages[0]}: apt-get could not install it${complaint && `: ${complaint}`}`
 }
 
 /** From PyPI, into an environment of its own. */
