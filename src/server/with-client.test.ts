@@ -183,12 +183,14 @@ test('a group reads everything at least once while members come and go and the n
     simulation.after(4000, () => void (members[0] && (members[0].stopped = true)))
     const fates = await simulation.settle(produceUntil(here, endMs), { withinMs: 120_000 })
     const wanted = fates.flatMap((fate, id) => (typeof fate === 'number' ? [id] : []))
-    const seen = (): Set<number> => new Set(members.flatMap((member) => member.seen))
-    await simulation.run({
-      until: () => simulation.nowMs > endMs + 60_000 || wanted.every((id) => seen().has(id)),
-    })
-    const missing = wanted.filter((id) => !seen().has(id))
-    assert.deepEqual(missing, [], `seed ${seed}: acknowledged, but never read`)
+    const missing = (): number[] => {
+      const seen = new Set(members.flatMap((member) => member.seen))
+      return wanted.filter((id) => !seen.has(id))
+    }
+    while (simulation.nowMs <= endMs + 60_000 && missing().length > 0) {
+      await simulation.run({ untilMs: simulation.nowMs + 100 })
+    }
+    assert.deepEqual(missing(), [], `seed ${seed}: acknowledged, but never read`)
     for (const member of members) member.stopped = true
     await simulation.settle(Promise.all(members.map(({ done }) => done)), { withinMs: 60_000 })
     cluster.close()
