@@ -30,7 +30,7 @@ test('no more than 16 MB are kept', () => {
   assert.equal(again.filter(({ bytes }) => known.has(bytes.buffer)).length, 16)
 })
 
-test('a buffer is long enough, and a quarter longer at most', () => {
+test('a new buffer is long enough, and a quarter longer at most', () => {
   const pool = new MemoryPool()
   for (const length of [256, 257, 511, 512, 513, 16_383, 16_385, 1_000_000, MIB, MIB + 1]) {
     const taken = pool.take(length).length
@@ -44,4 +44,14 @@ test('sizes that are no longer given back make room for those that are', () => {
   const small = pool.take(1000)
   pool.giveBack(small)
   assert.equal(pool.take(1000), small)
+})
+
+test('the shortest free buffer is taken that is long enough, but none that is far too long', () => {
+  const pool = new MemoryPool()
+  const [small, short, middle, long] = [2048, MIB, 2 * MIB, 8 * MIB].map((size) => pool.take(size))
+  for (const memory of [small!, short!, middle!, long!]) pool.giveBack(memory)
+  assert.ok(pool.take(1.5 * MIB) === middle)
+  assert.equal(pool.take(1.5 * MIB).length, 1.5 * MIB)
+  assert.ok(pool.take(2 * MIB) === long)
+  assert.equal(pool.take(1536).length, 1536, 'small ones are taken by their size alone')
 })

@@ -10,6 +10,9 @@ export interface Lent {
 
 const KEPT_BYTES_MAX = 16 * 1024 * 1024
 const BUFFER_BYTES_MIN = 256
+/** Thousands of logs may each hold a smaller buffer, so those are never longer than they must be. */
+const LARGE_BYTES_MIN = 64 * 1024
+const OVERSIZE_MAX = 4
 
 export class MemoryPool {
   /** The size that was given back longest ago comes first. Of each size the newest comes last: the processor's caches know it best. */
@@ -26,13 +29,20 @@ export class MemoryPool {
     return { bytes: memory.subarray(0, length), release }
   }
 
-  /** The buffer may be a quarter longer than was asked for, and holds whatever was there before. */
+  /**
+   * A new buffer may be a quarter longer than was asked for. A used one holds whatever was there before, and a large one may be
+   * several times as long: where sizes vary, the pool would else drop buffers of one size while it makes new ones of another.
+   */
   take(length: number): Uint8Array {
-    const size = sizeFor(length)
-    const found = this.#free.get(size)?.pop()
-    if (found === undefined) return new Uint8Array(size)
-    this.#freeBytes -= size
-    return found
+    const least = sizeFor(length)
+    const most = least < LARGE_BYTES_MIN ? least : OVERSIZE_MAX * least
+    for (let size = least; size <= most; size = sizeFor(size + 1)) {
+      const found = this.#free.get(size)?.pop()
+      if (found === undefined) continue
+      this.#freeBytes -= size
+      return found
+    }
+    return new Uint8Array(least)
   }
 
   /** `memory` is what `take` gave. Nobody may look at it afterwards. */
