@@ -130,6 +130,7 @@ export class ClientConnection {
       get arrivedMs() {
         return arrivedMs()
       },
+      keepsComing: () => this.#stray?.isPersistent(this.#options.clock.monotonicMs()) === true,
       onConnectionClosed: (callback) => {
         const placed = this.#onceClosed.add(callback)
         return () => this.#onceClosed.remove(placed)

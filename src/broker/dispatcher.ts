@@ -95,7 +95,7 @@ export interface ServedApi {
 /** What a connection says of itself with each request. */
 export interface RequestOrigin extends Pick<
   RequestContext,
-  'principal' | 'listener' | 'clientHost' | 'login' | 'onConnectionClosed'
+  'principal' | 'listener' | 'clientHost' | 'login' | 'keepsComing' | 'onConnectionClosed'
 > {
   /** When the request was here, by the monotonic clock. */
   readonly arrivedMs: number
@@ -290,6 +290,7 @@ export class Dispatcher {
       clientHost: from.clientHost,
       login: from.login,
       charge: from.limits?.charge(clientId, header.apiKey === PRODUCE_KEY ? frame.length : 0),
+      keepsComing: from.keepsComing,
       onConnectionClosed: from.onConnectionClosed,
     }
     const served = api ?? this.#apiVersions

@@ -41,6 +41,8 @@ export interface RequestContext extends Asker {
   readonly login: Login | undefined
   /** What it uses of the client's quotas; undefined where it has none. */
   readonly charge: RequestCharge | undefined
+  /** Whether the client has come again and again for seconds, though it was told to ask another node. */
+  readonly keepsComing: () => boolean
   /** Calls back once if the connection closes; returns the function that takes the callback off again. */
   onConnectionClosed(callback: () => void): () => void
 }

@@ -73,3 +73,27 @@ test('a client that comes again and again to what another node has must connect 
     assert.equal(isOpen, remains, `after ${afterMs} ms`)
   }
 })
+
+test('a consumer that keeps coming to a follower is told to prefer the leader', async (t) => {
+  const rig = await rigFor(t)
+  const client = await rig.connect()
+  await rig.createTopic('moved')
+  const log = rig.host.get(rig.broker.partitions.get('moved', 0)!.log.id)!
+  log.loseLeadership({ leader: asNodeId(2) })
+  const now = t.mock.method(rig.env.clock, 'monotonicMs')
+  const atMs = Math.ceil(rig.env.clock.monotonicMs())
+  for (const [afterMs, preferred] of [
+    [0, -1],
+    [1_500, -1],
+    [2_499, -1],
+    [2_500, 2],
+    // It had found its way in between.
+    [4_600, -1],
+  ] as const) {
+    now.mock.mockImplementation(() => atMs + afterMs)
+    const { responses } = await client.send(APIS.Fetch, 11, fetchRequest('moved', 0))
+    const [answer] = responses[0]?.partitions ?? []
+    assert.equal(answer?.errorCode, ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    assert.equal(answer?.preferredReadReplica, preferred, `after ${afterMs} ms`)
+  }
+})

@@ -5,6 +5,8 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 
 /** By then, whoever has old metadata has asked for new. */
 const PATIENCE_MS = 5_000
+/** By then, whoever asks for new metadata when it is sent away has got some. */
+const PERSISTENT_MS = 2_500
 /** Who does not come back in this time has found its way. */
 const GONE_MS = 2_000
 
@@ -14,6 +16,11 @@ export const sendsAway = (code: number): boolean =>
 export class StrayClient {
   #sinceMs = -Infinity
   #lastMs = -Infinity
+
+  /** True: it has been sent away for so long that metadata alone won't lead it elsewhere. */
+  isPersistent(nowMs: number): boolean {
+    return nowMs - this.#lastMs <= GONE_MS && nowMs - this.#sinceMs >= PERSISTENT_MS
+  }
 
   /** To be called whenever it is sent away; monotonic. True: its connection is to end. */
   isLost(nowMs: number): boolean {

@@ -31,7 +31,8 @@ export class FetchHandler implements ApiHandler<Request, Response> {
     'Incremental sessions (KIP-227), topic ids, epoch fencing and diverging epochs (KIP-320, ' +
     'KIP-595) and the current leader in error answers (KIP-951) work. Read-committed consumers ' +
     "read up to the high watermark, since nothing is transactional yet. Followers don't serve " +
-    "consumers (KIP-392), and Kafka's brokers can't replicate from a node."
+    'consumers (KIP-392): one that keeps asking a follower is told to prefer the leader. ' +
+    "Kafka's brokers can't replicate from a node."
   readonly #services: Services
 
   constructor(services: Services) {
@@ -144,7 +145,12 @@ export class FetchHandler implements ApiHandler<Request, Response> {
     if (answer.diverging !== undefined && version >= 12) {
       return { ...data, divergingEpoch: answer.diverging }
     }
-    if (version < 16) return data
+    if (version < 16) {
+      if (errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER || !context.keepsComing()) return data
+      // After leaders have changed back and forth, librdkafka may believe that it was told to read from this follower, which Kafka
+      // would let it do. For five minutes, only another preferred replica takes it away.
+      return { ...data, preferredReadReplica: leaders.findOther(target).leaderId }
+    }
     if (errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER) {
       return { ...data, currentLeader: leaders.findOther(target) }
     }
