@@ -299,3 +299,41 @@ test('a long tail is written back where its file is to be recycled, and not from
   await world.pass(100)
   assert.ok(!isWritten(logs - 2))
 })
+
+test('appends go on while old files wait for their writebacks, until the journal is at its bound', async () => {
+  const world = new World()
+  const journalBytesMax = 16 * 4096
+  const store = await world.open({ ...QUIET, journalBytesMax, copyForwardBytesMax: 0 })
+  const log = create(store)
+  world.disk.holds = ({ path }) => path.endsWith('.log')
+  const sent: Uint8Array[] = []
+  do {
+    assert.ok(sent.length < 200, 'the journal has no bound')
+    sent.push(append(log, 500))
+  } while (await world.settles(store.flush()))
+  assert.equal(world.disk.held, 1)
+  assert.equal(store.stats().journalBytes, journalBytesMax)
+  world.disk.holds = () => false
+  world.disk.release()
+  await world.do(store.flush())
+  world.host.powerCut('lose')
+  assert.deepEqual(await world.read(found(await world.open(QUIET))), Buffer.concat(sent))
+})
+
+test('tails that take too much memory are written back side by side, the more the shorter they are', async () => {
+  for (const [sizes, atOnce] of [
+    [{ dirtyBytesMax: 4096, writebackBytes: 1 << 20 }, 16],
+    [{ dirtyBytesMax: 4096, writebackBytes: 2500 }, 5],
+    [{ dirtyBytesMax: 4096, writebackBytes: 100 }, 2],
+    [{ dirtyBytesMax: 1 << 20, writebackBytes: 100 }, 1],
+  ] as const) {
+    const world = new World()
+    const journal = { journalFileBytes: 1 << 16, journalFirstFileBytes: 1 << 16 }
+    const store = await world.open({ ...QUIET, ...journal, journalBytesMax: 1 << 20, ...sizes })
+    world.disk.holds = ({ path }) => path.endsWith('.log')
+    const logs = Array.from({ length: 40 }, (_, i) => create(store, `log-${i}`))
+    for (const log of logs) append(log, 1000)
+    await world.pass(1000)
+    assert.equal(world.disk.held, atOnce, JSON.stringify(sizes))
+  }
+})

@@ -1,5 +1,5 @@
 // Keeps the journal bounded: writes tails back to their segments, copies short ones forward, writes checkpoints, recycles
-// journal files, adds new ones. All of it in the background, at most two segment writes at a time.
+// journal files, adds new ones. All of it in the background.
 
 import type { Disk } from '../env/disk.ts'
 import type { Clock, Timer, Timers } from '../env/env.ts'
@@ -16,8 +16,8 @@ import type { StoreOptions } from './options.ts'
 import type { Space } from './space.ts'
 import type { TailCache } from './tail-cache.ts'
 
-/** Of them, the second only where one after the other is too slow: each holds up the journal, which somebody waits for. */
-const WRITEBACKS_AT_ONCE = 2
+/** Short tails take their time in trips to the disk's threads and not in bytes, so many of them are written at once. */
+const WRITEBACKS_AT_ONCE = 16
 
 export class Maintenance {
   readonly #deps: MaintenanceDeps
@@ -27,13 +27,16 @@ export class Maintenance {
   /** Told once the log was written back. */
   readonly #awaited = new Map<Log, () => void>()
   #writing = 0
+  #writingBytes = 0
   #idleTimer: Timer | undefined
   #retryTimer: Timer | undefined
-  #reserve: Promise<void> | undefined
+  /** A file is being added while others are being emptied. */
+  #adding: Promise<void> | undefined
   /** The largest frame that found no place. */
   #wantedBytes = 0
   /** So much of the journal was filled when the last checkpoint was begun. */
   #checkpointedBytes = 0
+  #isRecycling = false
   #stopped = false
   #closed = false
 
@@ -64,6 +67,7 @@ export class Maintenance {
   ensureRoom(bytes: number): void {
     this.#wantedBytes = Math.max(this.#wantedBytes, bytes)
     if (bytes > 0 && this.#room !== undefined) this.#growReserve(bytes)
+    if (this.#isRecycling) this.#growMeanwhile()
     if (this.#room !== undefined || this.#retryTimer !== undefined || this.#closed) return
     this.#room = this.#makeRoom()
       .catch(this.#deps.onError)
@@ -142,7 +146,7 @@ export class Maintenance {
     this.#closed = true
     this.#retryTimer?.cancel()
     await this.#room
-    await this.#reserve
+    await this.#adding
     await this.#checkpointing
   }
 
@@ -152,14 +156,25 @@ export class Maintenance {
    */
   #growReserve(bytes: number): void {
     const { slots, committer, onError } = this.#deps
-    if (slots.fits(bytes, true) || this.#reserve !== undefined) return
-    this.#reserve = this.#grow()
+    if (slots.fits(bytes, true) || this.#adding !== undefined) return
+    this.#adding = this.#grow()
       .then((grown) => {
         if (grown) committer().roomChanged()
         else this.#retryReserveLater(bytes)
       })
       .catch(onError)
-      .finally(() => (this.#reserve = undefined))
+      .finally(() => (this.#adding = undefined))
+  }
+
+  /** To empty files may take seconds where thousands of logs have tails in them. Within the bound, appends don't wait for that. */
+  #growMeanwhile(): void {
+    const { slots, options, space, committer, onError } = this.#deps
+    if (this.#adding !== undefined || this.#closed || space.full) return
+    if (!slots.canGrow || slots.dataRoom >= options.journalFileBytes / 2) return
+    this.#adding = this.#grow()
+      .then(() => committer().roomChanged())
+      .catch(onError)
+      .finally(() => (this.#adding = undefined))
   }
 
   #retryReserveLater(bytes: number): void {
@@ -194,7 +209,8 @@ export class Maintenance {
     if (!this.#wantsRoom()) return
     const eager = slots.bytes + options.journalFileBytes <= options.journalBytesMax / 2
     if (eager && (await this.#grow()) && !this.#wantsRoom()) return
-    await this.#recycle()
+    this.#isRecycling = true
+    await this.#recycle().finally(() => (this.#isRecycling = false))
     // Beyond the bound only for the reserve, for a frame larger than any file, and where the file that is being written is
     // all there is: it is not recycled before the next is begun. What is too much goes once it is recycled.
     const oversize = (): boolean => this.#wantedBytes + SLOT_HEAD_BYTES > options.journalFileBytes
@@ -282,10 +298,8 @@ export class Maintenance {
 
   /** Whenever a log's files may have become free. */
   startWritebacks(): void {
-    const { cache, options } = this.#deps
-    const atOnce = cache.heldBytes > options.dirtyBytesMax / 2 ? WRITEBACKS_AT_ONCE : 1
     for (const log of this.#writebacks) {
-      if (this.#writing >= atOnce || this.#stopped) return
+      if (!this.#mayBeginWriteback() || this.#stopped) return
       if (log.state.tail.length === 0 || log.dropped) {
         this.#writebacks.delete(log)
         this.#wasWritten(log)
@@ -297,16 +311,28 @@ export class Maintenance {
         continue
       }
       this.#writebacks.delete(log)
+      const bytes = log.state.tailBytes
       this.#writing++
+      this.#writingBytes += bytes
       this.#deps.files
         .writeBack(log)
         .finally(() => {
           this.#writing--
+          this.#writingBytes -= bytes
           this.#wasWritten(log)
           this.startWritebacks()
         })
         .catch(this.#deps.onError)
     }
+  }
+
+  /** Each writeback holds up the journal, which somebody waits for. So a second is begun only where one after the other is too slow. */
+  #mayBeginWriteback(): boolean {
+    const { cache, options } = this.#deps
+    if (this.#writing === 0) return true
+    if (cache.heldBytes <= options.dirtyBytesMax / 2 && !this.#isRecycling) return false
+    if (this.#writing === 1) return true
+    return this.#writing < WRITEBACKS_AT_ONCE && this.#writingBytes < 2 * options.writebackBytes
   }
 
   #wasWritten(log: Log): void {
@@ -316,10 +342,11 @@ export class Maintenance {
 
   #writeBackLargest(): void {
     const { cache, options } = this.#deps
+    // One that is being written would wait for itself, keep others from being chosen, and then be written again for a few bytes.
     const dirty = [...this.#deps.logs()]
-      .filter((log) => log.state.tailBytes > 0)
+      .filter((log) => this.#deps.files.canWriteBack(log))
       .toSorted((a, b) => b.state.tailBytes - a.state.tailBytes)
-    let excess = cache.heldBytes - options.dirtyBytesMax / 4
+    let excess = cache.heldBytes - this.#writingBytes - options.dirtyBytesMax / 4
     for (const log of dirty) {
       if (excess <= 0) return
       excess -= log.state.tailBytes

@@ -8,7 +8,7 @@ export interface Lent {
   readonly release: () => void
 }
 
-const KEPT_BYTES_MAX = 16 * 1024 * 1024
+const KEPT_BYTES_USUALLY = 16 * 1024 * 1024
 const BUFFER_BYTES_MIN = 256
 /** Thousands of logs may each hold a smaller buffer, so those are never longer than they must be. */
 const LARGE_BYTES_MIN = 64 * 1024
@@ -18,6 +18,11 @@ export class MemoryPool {
   /** The size that was given back longest ago comes first. Of each size the newest comes last: the processor's caches know it best. */
   readonly #free = new Map<number, Uint8Array[]>()
   #freeBytes = 0
+  readonly #keptBytesMax: number
+
+  constructor(keptBytesMax = KEPT_BYTES_USUALLY) {
+    this.#keptBytesMax = keptBytesMax
+  }
 
   lend(length: number): Lent {
     const memory = this.take(length)
@@ -53,8 +58,8 @@ export class MemoryPool {
     this.#free.set(memory.length, ofSize)
     this.#freeBytes += memory.length
     for (const [size, buffers] of this.#free) {
-      while (this.#freeBytes > KEPT_BYTES_MAX && buffers.pop()) this.#freeBytes -= size
-      if (this.#freeBytes <= KEPT_BYTES_MAX) return
+      while (this.#freeBytes > this.#keptBytesMax && buffers.pop()) this.#freeBytes -= size
+      if (this.#freeBytes <= this.#keptBytesMax) return
     }
   }
 }

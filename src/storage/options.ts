@@ -28,7 +28,7 @@ export interface StoreOptions {
   readonly copyForwardBytesMax: number
   /** A log with this many journal-only bytes is written back to its segment in the background. */
   readonly writebackBytes: number
-  /** Above half of it the largest tails are written back, wherever they stand. */
+  /** Above half of it the largest tails are written back, wherever they stand. Appends don't wait for that. */
   readonly dirtyBytesMax: number
   /** Appends are refused once this many accepted bytes wait for a place in the journal or a segment. */
   readonly queuedBytesMax: number

@@ -13,6 +13,8 @@ import { MemoryPool } from './memory-pool.ts'
 const CHUNK_OVERHEAD_BYTES = 384
 /** What an append costs beside its bytes until they are in a segment: the piece, its place in the journal, and the batch's summary. */
 const APPEND_OVERHEAD_BYTES = 448
+/** Where a thousand logs are written back at about the same time, so much memory becomes free at once, and is soon needed again. */
+const POOLED_BYTES_MAX = 64 * 1024 * 1024
 const NO_BYTES = new Uint8Array(0)
 
 /** Whole batches of one log that follow one another, in one buffer. */
@@ -50,7 +52,7 @@ export class TailChunk {
 }
 
 export class TailCache {
-  readonly pool = new MemoryPool()
+  readonly pool = new MemoryPool(POOLED_BYTES_MAX)
   readonly #bytesMax: number
   /** In the order in which they became evictable; those gone meanwhile are skipped. Slots before `#cleanFrom` are empty. */
   #clean: (TailChunk | undefined)[] = []

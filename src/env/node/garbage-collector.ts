@@ -6,8 +6,8 @@
 //
 // How much may come until the next collection of the whole heap V8 decides by its own speed and that of the program. At a steady ten
 // megabytes a second that is 8 MB: more than once a second everything waits for ten milliseconds, and one answer in a hundred is late.
-// Now it is one and a half times what is there. A node under full load, which V8 let grow further, collects twice as often for
-// it, and is smaller.
+// Now it is three quarters of what is there. A node under full load, which V8 let grow much further, collects more often for it,
+// and is smaller. With one half, a cluster with a thousand busy partitions spends a sixth of its time on marking.
 //
 // The young generation is collected by several threads at once by default. Little of it survives here, so that they need more
 // processor time to share the work than to do it, and they take it from the threads that write to the disk.
@@ -19,7 +19,7 @@
 const KNOWN_BY = /^13\./
 export const FLAGS = [
   '--external-memory-accounted-in-global-limit',
-  '--heap-growing-percent=150',
+  '--heap-growing-percent=75',
   '--no-parallel-scavenge',
   '--scavenger-max-new-space-capacity-mb=8',
 ]

@@ -45,7 +45,7 @@ test('two background operations run at a time, the commit lane does not wait', a
 
 test('reads do not wait behind syncs, where there are threads for both', () => {
   for (const readsApart of [true, false]) {
-    const pool = new DiskPool({ readsApart })
+    const pool = new DiskPool({ readsApart, othersMax: 2 })
     const started: string[] = []
     for (const operation of ['sync', 'write', 'sync', 'read', 'read', 'read']) {
       void pool.run('background', operation, 'file', () => started.push(operation))

@@ -2,7 +2,7 @@
 
 import type { DiskLane } from '../disk.ts'
 import { toDiskError } from './disk-error.ts'
-import { DiskQueues } from '../disk-queues.ts'
+import { DiskQueues, type QueueShares } from '../disk-queues.ts'
 import { threadShares } from './threads.ts'
 
 export type Callback<T> = (error: NodeJS.ErrnoException | null, value: T) => void
@@ -10,7 +10,7 @@ export type Callback<T> = (error: NodeJS.ErrnoException | null, value: T) => voi
 export class DiskPool {
   readonly #queues: DiskQueues
 
-  constructor(shares: { readonly readsApart: boolean } = threadShares()) {
+  constructor(shares: QueueShares = threadShares()) {
     this.#queues = new DiskQueues(shares)
   }
 

@@ -12,7 +12,7 @@ import {
   type OpenMode,
 } from '../disk.ts'
 import type { Clock } from '../env.ts'
-import { DiskQueues } from '../disk-queues.ts'
+import { DiskQueues, WIDE_QUEUE_WIDTH } from '../disk-queues.ts'
 import type { Prng } from './prng.ts'
 import { EVENT, type Scheduler } from './scheduler.ts'
 import type { DiskFaults } from './sim-disk-faults.ts'
@@ -55,7 +55,7 @@ export class SimDisk implements Disk {
   readonly #process: SimProcess
   readonly #scheduler: Scheduler
   readonly #chance: Prng
-  readonly #queues = new DiskQueues({ readsApart: true })
+  readonly #queues = new DiskQueues({ readsApart: true, othersMax: WIDE_QUEUE_WIDTH })
   /** Of the operations in progress, what happens to them when the process dies. */
   readonly #dying = new Set<() => void>()
 
