@@ -19,6 +19,12 @@ export const figureKinds = {
     digits: 0,
   },
   readMegabytesPerSecond: { title: 'read', unit: 'MB/s', better: 'more', digits: 1 },
+  givenUp: {
+    title: 'given up, so that the latencies are the least that they can be',
+    unit: 'records',
+    better: 'less',
+    digits: 0,
+  },
   meanMs: { title: 'mean latency', unit: 'ms', better: 'less', digits: 2 },
   p50Ms: ms('median latency'),
   p99Ms: ms('99th percentile'),

@@ -7,6 +7,8 @@
 //   producers=1   each has the partitions p with p % producers = its number
 //   consumers=0   of the tail; each reads its share of the partitions, or all of them with readers=all
 //   rate=0        records a second of all producers together; 0: as fast as it goes
+//   patience=0    seconds after the end at which records without an acknowledgement are given up, and count with what they have
+//                 waited until then; 0: such records fail, after a minute
 //   producer.X=V, consumer.X=V   settings of librdkafka
 // Prints one line of JSON; latencies are of records that were due after the warm-up. Exits with 1 when a record failed or was
 // acknowledged and not read.
@@ -26,8 +28,8 @@
 #define BUCKETS (64 << SUB_BITS)
 #define SETTINGS_MAX 64
 #define POOL_BYTES (8u << 20)
-// How long what is due may still be sent, and what was sent be read, after the end.
-#define LATE_US_MAX 20000000
+// How long an acknowledgement may take after the end, and how long reading may take after the last of them.
+#define ACKNOWLEDGEMENT_WAIT_US 60000000
 #define READ_WAIT_US 40000000
 
 typedef struct {
@@ -38,7 +40,7 @@ typedef struct {
 typedef struct {
   pthread_t thread;
   int number;
-  Histogram latency;
+  Histogram latency, givenUp;
   // Acknowledged or read: ever, and while the measured time ran.
   uint64_t all, inTime;
   uint64_t failed;
@@ -49,14 +51,15 @@ typedef struct {
 static const char *bootstrap, *topicName;
 static int partitions = 1, producers = 1, consumers = 0, readersOfAll = 0;
 static size_t recordBytes = 1000;
-static double warmupSeconds = 3, seconds = 10, rate = 0;
+static double warmupSeconds = 3, seconds = 10, rate = 0, patienceSeconds = 0;
 static char *settings[SETTINGS_MAX];
 static int settingCount = 0;
-static _Atomic int64_t startUs, warmEndUs, endUs;
+static _Atomic int64_t startUs, warmEndUs, endUs, giveUpUs;
 static char *pool;
 static atomic_int consumersReady;
 static atomic_int producersDone;
-static atomic_ullong due, readBack;
+// The measured records of each partition: how many were acknowledged, and how many were read.
+static atomic_ullong *toRead, *readBack;
 
 static int64_t nowUs(void) {
   struct timespec now;
@@ -94,6 +97,12 @@ static void note(Histogram *histogram, int64_t us) {
   if ((uint64_t)us > histogram->maxUs) histogram->maxUs = (uint64_t)us;
 }
 
+static void add(Histogram *sum, const Histogram *one) {
+  for (int i = 0; i < BUCKETS; i++) sum->buckets[i] += one->buckets[i];
+  sum->count += one->count;
+  if (one->maxUs > sum->maxUs) sum->maxUs = one->maxUs;
+}
+
 static double percentileMs(const Histogram *histogram, double share) {
   uint64_t seen = 0;
   for (int i = 0; i < BUCKETS; i++) {
@@ -127,21 +136,33 @@ static rd_kafka_t *client(rd_kafka_type_t type, const char *prefix, Worker *work
   return kafka;
 }
 
+static void giveUp(Worker *self, int64_t dueUs) {
+  if (patienceSeconds == 0) {
+    if (self->failed++ == 0) snprintf(self->error, sizeof self->error, "no acknowledgement in time");
+  } else if (isMeasured(dueUs)) {
+    note(&self->givenUp, giveUpUs - dueUs);
+  }
+}
+
 static void onDelivery(rd_kafka_t *kafka, const rd_kafka_message_t *message, void *opaque) {
   (void)kafka;
   Worker *self = opaque;
+  int64_t now = nowUs(), dueUs = (int64_t)(intptr_t)message->_private;
+  if (message->err == RD_KAFKA_RESP_ERR__PURGE_QUEUE || message->err == RD_KAFKA_RESP_ERR__PURGE_INFLIGHT) {
+    giveUp(self, dueUs);
+    return;
+  }
   if (message->err) {
     if (self->failed++ == 0) snprintf(self->error, sizeof self->error, "%s", rd_kafka_err2str(message->err));
     return;
   }
-  int64_t now = nowUs(), dueUs = (int64_t)(intptr_t)message->_private;
   if (self->all++ == 0) self->firstUs = now;
   else if (now - self->lastUs > self->gapUs && self->lastUs >= warmEndUs) self->gapUs = now - self->lastUs;
   self->lastUs = now;
   if (now >= warmEndUs && now < endUs) self->inTime++;
   if (!isMeasured(dueUs)) return;
   note(&self->latency, now - dueUs);
-  atomic_fetch_add_explicit(&due, 1, memory_order_relaxed);
+  atomic_fetch_add_explicit(&toRead[message->partition], 1, memory_order_relaxed);
 }
 
 static void *produce(void *opaque) {
@@ -162,12 +183,16 @@ static void *produce(void *opaque) {
       now = nowUs();
     }
     int64_t sendUs = rate > 0 ? (int64_t)dueUs : now;
-    if (sendUs >= endUs || now >= endUs + LATE_US_MAX) break;
+    if (sendUs >= endUs) break;
     at = (at + 4099) % POOL_BYTES;
     memcpy(payload, pool + at, recordBytes);
     memcpy(payload, &sendUs, sizeof sendUs);
     while (rd_kafka_produce(topic, partition, RD_KAFKA_MSG_F_COPY, payload, recordBytes, NULL, 0, (void *)(intptr_t)sendUs) == -1) {
       if (rd_kafka_last_error() != RD_KAFKA_RESP_ERR__QUEUE_FULL) fail(rd_kafka_err2str(rd_kafka_last_error()));
+      if (nowUs() >= giveUpUs) {
+        giveUp(self, sendUs);
+        break;
+      }
       rd_kafka_poll(kafka, 5);
       if (rate == 0 && (sendUs = nowUs()) >= endUs) break;
       memcpy(payload, &sendUs, sizeof sendUs);
@@ -177,16 +202,28 @@ static void *produce(void *opaque) {
     partition += producers;
     if (partition >= partitions) partition = self->number % partitions;
   }
-  rd_kafka_flush(kafka, 60000);
+  int64_t leftMs = (giveUpUs - nowUs()) / 1000;
+  if (leftMs <= 0 || rd_kafka_flush(kafka, (int)leftMs)) {
+    rd_kafka_purge(kafka, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
+    rd_kafka_flush(kafka, READ_WAIT_US / 1000);
+  }
   self->failed += (uint64_t)rd_kafka_outq_len(kafka);
   free(payload);
   atomic_fetch_add(&producersDone, 1);
   return NULL; // the process ends soon: what librdkafka holds goes with it
 }
 
-static int allRead(void) {
-  return atomic_load(&producersDone) == producers && atomic_load(&readBack) >= atomic_load(&due) * (readersOfAll ? consumers : 1);
+// By partition, because what was given up may be read all the same, and must not stand in for what is missing elsewhere.
+static uint64_t unreadRecords(void) {
+  uint64_t unread = 0;
+  for (int p = 0; consumers > 0 && p < partitions; p++) {
+    uint64_t expected = toRead[p] * (uint64_t)(readersOfAll ? consumers : 1), read = readBack[p];
+    if (expected > read) unread += expected - read;
+  }
+  return unread;
 }
+
+static int allRead(void) { return atomic_load(&producersDone) == producers && unreadRecords() == 0; }
 
 static void *consume(void *opaque) {
   Worker *self = opaque;
@@ -202,7 +239,7 @@ static void *consume(void *opaque) {
   }
   rd_kafka_assign(kafka, mine);
   atomic_fetch_add(&consumersReady, 1);
-  while (nowUs() < endUs + READ_WAIT_US && !allRead()) {
+  while (nowUs() < giveUpUs + READ_WAIT_US && !allRead()) {
     rd_kafka_message_t *message = rd_kafka_consumer_poll(kafka, 100);
     if (!message) continue;
     int64_t now = nowUs(), dueUs = 0;
@@ -214,7 +251,7 @@ static void *consume(void *opaque) {
       if (now >= warmEndUs && now < endUs) self->inTime++;
       if (isMeasured(dueUs)) {
         note(&self->latency, now - dueUs);
-        atomic_fetch_add_explicit(&readBack, 1, memory_order_relaxed);
+        atomic_fetch_add_explicit(&readBack[message->partition], 1, memory_order_relaxed);
       }
     }
     rd_kafka_message_destroy(message);
@@ -244,6 +281,7 @@ static void takeArguments(int count, char **arguments) {
     else if (IS("consumers")) consumers = atoi(equals + 1);
     else if (IS("readers")) readersOfAll = !strcmp(equals + 1, "all");
     else if (IS("rate")) rate = atof(equals + 1);
+    else if (IS("patience")) patienceSeconds = atof(equals + 1);
     else if (strchr(arguments[i], '.') && settingCount < SETTINGS_MAX) settings[settingCount++] = arguments[i];
     else fail(arguments[i]);
   }
@@ -255,9 +293,8 @@ static Worker *merge(Worker *workers, int count) {
   Worker *sum = &workers[0];
   for (int w = 1; w < count; w++) {
     Worker *one = &workers[w];
-    for (int i = 0; i < BUCKETS; i++) sum->latency.buckets[i] += one->latency.buckets[i];
-    sum->latency.count += one->latency.count;
-    if (one->latency.maxUs > sum->latency.maxUs) sum->latency.maxUs = one->latency.maxUs;
+    add(&sum->latency, &one->latency);
+    add(&sum->givenUp, &one->givenUp);
     sum->all += one->all, sum->inTime += one->inTime, sum->failed += one->failed;
     if (one->firstUs && (!sum->firstUs || one->firstUs < sum->firstUs)) sum->firstUs = one->firstUs;
     if (one->gapUs > sum->gapUs) sum->gapUs = one->gapUs;
@@ -282,12 +319,14 @@ int main(int argc, char **argv) {
     pool[i] = (char)state;
   }
   Worker *senders = calloc((size_t)producers, sizeof(Worker)), *readers = calloc((size_t)consumers + 1, sizeof(Worker));
-  startUs = warmEndUs = endUs = INT64_MAX / 2;
+  toRead = calloc((size_t)partitions, sizeof *toRead), readBack = calloc((size_t)partitions, sizeof *readBack);
+  startUs = warmEndUs = endUs = giveUpUs = INT64_MAX / 2;
   for (int i = 0; i < consumers; i++) readers[i].number = i, pthread_create(&readers[i].thread, NULL, consume, &readers[i]);
   while (atomic_load(&consumersReady) < consumers) sleepUs(1000);
   startUs = nowUs();
   warmEndUs = startUs + (int64_t)(warmupSeconds * 1e6);
   endUs = warmEndUs + (int64_t)(seconds * 1e6);
+  giveUpUs = endUs + (patienceSeconds > 0 ? (int64_t)(patienceSeconds * 1e6) : ACKNOWLEDGEMENT_WAIT_US);
   for (int i = 0; i < producers; i++) senders[i].number = i, pthread_create(&senders[i].thread, NULL, produce, &senders[i]);
   sleepUs(warmEndUs - nowUs());
   double cpu = cpuSeconds();
@@ -296,11 +335,13 @@ int main(int argc, char **argv) {
   for (int i = 0; i < producers; i++) pthread_join(senders[i].thread, NULL);
   for (int i = 0; i < consumers; i++) pthread_join(readers[i].thread, NULL);
   Worker *sent = merge(senders, producers), *got = merge(readers, consumers);
-  uint64_t expected = consumers ? atomic_load(&due) * (uint64_t)(readersOfAll ? consumers : 1) : 0;
-  uint64_t unread = expected > atomic_load(&readBack) ? expected - atomic_load(&readBack) : 0;
+  uint64_t unread = unreadRecords();
+  add(&sent->latency, &sent->givenUp);
+  add(&got->latency, &sent->givenUp);
   printf("{\"acknowledged\":%llu,\"failed\":%llu,\"unread\":%llu,\"error\":\"%s\",\"recordsPerSecond\":%.1f,\"readPerSecond\":%.1f",
          (unsigned long long)sent->all, (unsigned long long)sent->failed, (unsigned long long)unread,
          sent->error[0] ? sent->error : got->error, sent->inTime / seconds, got->inTime / seconds);
+  printf(",\"givenUp\":%llu", (unsigned long long)sent->givenUp.count);
   printLatency("acknowledgement", &sent->latency);
   printLatency("endToEnd", &got->latency);
   printf(",\"firstMs\":%.1f,\"gapMs\":%.1f,\"clientCpuSeconds\":%.2f}\n", (sent->firstUs - begunUs) / 1e3, sent->gapUs / 1e3, cpu);

@@ -16,6 +16,8 @@ export interface Driven {
   readonly failed: number
   /** Acknowledged and not read back, where there were consumers. */
   readonly unread: number
+  /** Measured records that had no acknowledgement when the patience ended. The latencies are then the least that they can be. */
+  readonly givenUp: number
   readonly error: string
   readonly recordsPerSecond: number
   readonly readPerSecond: number
@@ -43,6 +45,8 @@ export interface Drive {
   readonly readers?: 'share' | 'all'
   /** Records a second; absent: as fast as it goes. */
   readonly rate?: number
+  /** Seconds after the end at which records are given up; absent: a record that is not acknowledged fails. */
+  readonly patience?: number
   /** Settings of librdkafka, as producer.X=V and consumer.X=V. */
   readonly settings?: readonly string[]
 }

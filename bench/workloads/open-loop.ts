@@ -1,4 +1,5 @@
-// W3: from producers to consumers at a steady rate that every system can take, a share of what the slowest of them did flat out.
+// W3: from producers to consumers at a steady rate, a share of what the slowest system did flat out. Batches are smaller at a steady rate,
+// so that a system may fall behind all the same.
 
 import { type Drive, type Driven, drive } from '../clients/driver.ts'
 import type { Figures } from '../figures.ts'
@@ -9,6 +10,7 @@ const PARTITIONS = 100
 const RECORD_BYTES = 1000
 const CLIENTS = 4
 const SHARES = [30, 70]
+const PATIENCE_SECONDS = 10
 
 export function openLoop(nodes: Nodes): Workload[] {
   const what = `${PARTITIONS} partitions, 1 KB records, ${CLIENTS} producers, ${CLIENTS} consumers`
@@ -32,9 +34,10 @@ export function openLoop(nodes: Nodes): Workload[] {
       headline: 'p99Ms',
       run: async (stage) => {
         const rate = Math.floor((stage.options.slowest(most, 'recordsPerSecond') * share) / 100)
-        const { driven, costs } = await runOpenLoop(stage, { rate })
+        const { driven, costs } = await runOpenLoop(stage, { rate, patience: PATIENCE_SECONDS })
         const { p50Ms, p99Ms, p999Ms } = driven.endToEnd
-        return { p50Ms, p99Ms, p999Ms, recordsPerSecond: driven.recordsPerSecond, ...costs }
+        const { recordsPerSecond, givenUp } = driven
+        return { p50Ms, p99Ms, p999Ms, recordsPerSecond, givenUp, ...costs }
       },
     })),
   ]
@@ -42,7 +45,7 @@ export function openLoop(nodes: Nodes): Workload[] {
 
 async function runOpenLoop(
   stage: Stage,
-  rate: Pick<Drive, 'rate'>,
+  pace: Pick<Drive, 'rate' | 'patience'>,
 ): Promise<{ readonly driven: Driven; readonly costs: Figures }> {
   const { warmupSeconds, seconds } = stage.options
   await stage.open()
@@ -57,7 +60,7 @@ async function runOpenLoop(
       recordBytes: RECORD_BYTES,
       warmupSeconds,
       seconds,
-      ...rate,
+      ...pace,
       settings: ['producer.acks=all', 'producer.linger.ms=5'],
     }),
   )
