@@ -115,6 +115,17 @@ test('which build another node is, and whether what they send is encrypted, is k
   assert.equal(cluster.encryptsWith(TWO), undefined)
 })
 
+test('that a node was told to stop is forgotten when another process runs there', async () => {
+  const { simulation, one, two, pass } = await twoNodes()
+  two.cluster.stopOrder.begin()
+  await simulation.settle(one.cluster.stopOrder.exchange())
+  assert.ok(one.cluster.stopOrder.isTold(TWO))
+  simulation.host(hostName(2)).kill()
+  await simulation.settle(new Member(simulation, 2, { min: 1, max: 3 }).join())
+  await pass(2_000)
+  assert.ok(!one.cluster.stopOrder.isTold(TWO))
+})
+
 test('R8, R5: nodes may lead that are up, whose disks have room, and that are no suspects', async () => {
   const { simulation, one, two, pass } = await twoNodes()
   const good = [true, true, true]

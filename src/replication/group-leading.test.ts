@@ -146,6 +146,10 @@ test('R9: a leadership is confirmed by its node; who does not lead asks nobody',
   assert.deepEqual(group.takeTrace(), ['confirm 2 with 1 2 3'])
   group.confirms = () => Promise.resolve(false)
   assert.equal(await group.group.confirm(), false)
+  group.group.close()
+  group.takeTrace()
+  assert.equal(await group.group.confirm(), false)
+  assert.deepEqual(group.takeTrace(), [])
 })
 
 const MEANWHILE: Readonly<Record<string, (group: LoneGroup) => void>> = {

@@ -2,137 +2,17 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { asLeaderEpoch, asLogId, asNodeId, asOffset, type LogId } from '../base/brand.ts'
+import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../base/brand.ts'
 import { KNOWN_LEVELS } from '../base/format-level.ts'
-import type { Env } from '../env/env.ts'
-import { Simulation } from '../env/sim/simulation.ts'
 import { buildBatch } from '../records/build.ts'
-import { openStore } from '../storage/open-store.ts'
-import type { Store } from '../storage/store.ts'
 import { CallError } from '../cluster/calls.ts'
-import { Formation, type FormationOptions } from '../cluster/formation.ts'
 import { FrameKind } from '../cluster/frame-kinds.ts'
-import type { RaftGroup } from './group.ts'
-import { MultiRaft } from './multiraft.ts'
 import { DEFAULT_TIMING } from './options.ts'
 import { at } from './testing/fake-log.ts'
-import { SILENT_LISTENER } from './testing/sim-members.ts'
-import { ScriptedPeer } from './testing/scripted-peer.ts'
-import { hostName, RAFT_PORT, SECRET } from '../cluster/transport/testing/sim-node.ts'
+import { GROUP, ScriptedCluster } from './testing/scripted-cluster.ts'
 
-const GROUP = asLogId('group-0')
-const CONFIG = { segmentBytes: 1 << 20, segmentMs: 1e9, indexIntervalBytes: 4096 }
 const [one, two, three] = [asNodeId(1), asNodeId(2), asNodeId(3)]
 const term = asLeaderEpoch
-
-/** Node 1 is the real one. */
-class Cluster {
-  readonly simulation = new Simulation(1)
-  readonly host = this.simulation.host(hostName(1))
-  readonly peers: readonly ScriptedPeer[]
-  node!: MultiRaft
-  store!: Store
-  env!: Env
-
-  constructor(count: number) {
-    const ids = Array.from({ length: count }, (_, i) => i + 1)
-    this.peers = ids.slice(1).map((id) => new ScriptedPeer(this.simulation, id, ids))
-  }
-
-  static async start(count = 3): Promise<Cluster> {
-    const cluster = new Cluster(count)
-    for (const peer of cluster.peers) await peer.start()
-    await cluster.startNode()
-    for (const { nodeId } of cluster.peers) {
-      await cluster.until(() => cluster.node.isUp(asNodeId(nodeId)))
-    }
-    return cluster
-  }
-
-  async startNode(): Promise<void> {
-    const env = this.host.boot()
-    this.env = env
-    const { simulation } = this
-    this.store = await simulation.settle(
-      openStore(env, { directory: '/data', journalFirstFileBytes: 1 << 18 }),
-    )
-    const common = { env, nodeId: one, store: this.store, timing: DEFAULT_TIMING }
-    if (this.peers.length === 0) {
-      this.node = MultiRaft.alone(common)
-      return
-    }
-    const peers = this.peers.map(({ nodeId, host }) => ({
-      nodeId: asNodeId(nodeId),
-      host: host.name,
-      port: RAFT_PORT,
-    }))
-    const listen = { host: this.host.name, port: RAFT_PORT }
-    this.node = await simulation.settle(
-      MultiRaft.open({ ...common, cluster: { listen, peers, secret: SECRET } }),
-    )
-  }
-
-  peer(id: number): ScriptedPeer {
-    return this.peers[id - 2]!
-  }
-
-  opening(
-    id: LogId = GROUP,
-    voters = [1, ...this.peers.map(({ nodeId }) => nodeId)],
-  ): Promise<RaftGroup> {
-    const directories = voters.map((nodeId) => ({
-      nodeId: asNodeId(nodeId),
-      directoryId: nodeId === 1 ? this.store.directoryId : `d${nodeId}`,
-    }))
-    const spec = { id, directory: id, config: CONFIG, descriptor: { voters: directories } }
-    return this.node.open(spec, () => SILENT_LISTENER)
-  }
-
-  open(id: LogId = GROUP, voters?: number[]): Promise<RaftGroup> {
-    return this.simulation.settle(this.opening(id, voters))
-  }
-
-  /** Leads, its start committed. */
-  async leading(): Promise<RaftGroup> {
-    const group = await this.open()
-    await this.until(() => group.raft.established)
-    return group
-  }
-
-  async until(condition: () => boolean, withinMs = 5_000): Promise<void> {
-    await this.simulation.run({ until: condition, untilMs: this.simulation.nowMs + withinMs })
-    assert.ok(condition(), `${String(condition)} within ${withinMs} ms`)
-  }
-
-  pass(ms: number): Promise<unknown> {
-    return this.simulation.run({ untilMs: this.simulation.nowMs + ms })
-  }
-
-  /** Its formation, which runs. */
-  form(options: Pick<FormationOptions, 'adopt'> & Partial<FormationOptions>): Promise<unknown> {
-    const { env, node, store } = this
-    const ids = [1, ...this.peers.map(({ nodeId }) => nodeId)].map(asNodeId)
-    const formation = new Formation({
-      ...env,
-      self: { nodeId: one, directoryId: store.directoryId, presentId: store.presentId },
-      store,
-      isWhole: () => true,
-      onReplaced: () => assert.fail('nobody replaces it'),
-      peers: ids.map((nodeId) => ({ nodeId, host: hostName(nodeId), port: RAFT_PORT })),
-      formed: undefined,
-      newClusterId: () => 'new',
-      send: (to, body) => node.cluster.sendFormation(to, body),
-      ...options,
-    })
-    node.cluster.setFormation(formation)
-    return formation.run()
-  }
-
-  partition(): void {
-    const others = this.peers.map(({ host }) => host.name)
-    this.simulation.network.partition([[this.host.name], others])
-  }
-}
 
 /** What a node says whose directory is empty. */
 const EMPTY = Buffer.from(
@@ -155,7 +35,7 @@ function follow<T>(promise: Promise<T>): { value: T | Error | undefined } {
 // Frames
 
 test('R6: a node with another directory is another replica: what it says of a group counts for nothing', async () => {
-  const cluster = await Cluster.start()
+  const cluster = await ScriptedCluster.start()
   const group = await cluster.open(GROUP, [2, 1, 3])
   const higher = { kind: 'higher-term', term: term(7) } as const
   cluster.peer(2).obliging = false
@@ -173,7 +53,7 @@ test('R6: a node with another directory is another replica: what it says of a gr
 })
 
 test('a group that is not here yet is asked for again once it is', async () => {
-  const cluster = await Cluster.start()
+  const cluster = await ScriptedCluster.start()
   const append = {
     kind: 'append',
     term: term(1),
@@ -190,7 +70,7 @@ test('a group that is not here yet is asked for again once it is', async () => {
 })
 
 test('who asked for a vote too early asks again as soon as the other has the group', async () => {
-  const cluster = await Cluster.start()
+  const cluster = await ScriptedCluster.start()
   for (const peer of cluster.peers) peer.obliging = false
   await cluster.open()
   await cluster.pass(4_000)
@@ -202,7 +82,7 @@ test('who asked for a vote too early asks again as soon as the other has the gro
 })
 
 test('a follower that did not have the group is sent what there is as soon as it has it', async () => {
-  const cluster = await Cluster.start()
+  const cluster = await ScriptedCluster.start()
   const group = await cluster.leading()
   const third = cluster.peer(3)
   third.obliging = false
@@ -216,7 +96,7 @@ test('a follower that did not have the group is sent what there is as soon as it
 })
 
 test('a node that is down is not up for a word of one of its groups: its leader steps down in time', async () => {
-  const cluster = await Cluster.start()
+  const cluster = await ScriptedCluster.start()
   const group = await cluster.leading()
   cluster.peer(3).host.kill()
   cluster.peer(2).liveness.close()
@@ -226,7 +106,7 @@ test('a node that is down is not up for a word of one of its groups: its leader 
 })
 
 test('a group is durable once it is open', async () => {
-  const cluster = await Cluster.start()
+  const cluster = await ScriptedCluster.start()
   await cluster.open()
   cluster.host.powerCut()
   await cluster.startNode()
@@ -234,7 +114,7 @@ test('a group is durable once it is open', async () => {
 })
 
 test('a peer that asked is told of a group when that is durable, not before', async () => {
-  const cluster = await Cluster.start()
+  const cluster = await ScriptedCluster.start()
   cluster.peer(2).say(GROUP, { kind: 'pre-vote', term: term(1), end: at(-1, 0) })
   await cluster.pass(50)
   cluster.host.stallDisk(500)
@@ -248,7 +128,7 @@ test('a peer that asked is told of a group when that is durable, not before', as
 })
 
 test('R6: a cluster is not formed by what a process said that is gone', async () => {
-  const cluster = await Cluster.start()
+  const cluster = await ScriptedCluster.start()
   const { node } = cluster
   let formed = 0
   const run = follow(cluster.form({ adopt: () => Promise.resolve(void formed++) }))
@@ -267,7 +147,7 @@ test('R6: a cluster is not formed by what a process said that is gone', async ()
 })
 
 test('R6: a lost directory that turns up again is turned away, once another has its place', async () => {
-  const cluster = await Cluster.start()
+  const cluster = await ScriptedCluster.start()
   for (const peer of cluster.peers) peer.obliging = false
   const third = cluster.peer(3)
   const voters = [1, 2, 3].map((id) => ({ nodeId: asNodeId(id), directoryId: `d${id}` }))
@@ -294,7 +174,7 @@ test('R6: a lost directory that turns up again is turned away, once another has 
 })
 
 test('R5: what may have been here before the journal was damaged is suspect, but not what has taken part since', async () => {
-  const cluster = await Cluster.start()
+  const cluster = await ScriptedCluster.start()
   await cluster.leading()
   cluster.node.shut(GROUP)
   const fresh = await cluster.open(asLogId('group-1'), [2, 1, 3])
@@ -307,7 +187,7 @@ test('R5: what may have been here before the journal was damaged is suspect, but
 // Who lives and leads
 
 test('R8: what is led is claimed, and given up at once when the group is shut', async () => {
-  const cluster = await Cluster.start()
+  const cluster = await ScriptedCluster.start()
   const group = await cluster.leading()
   await cluster.until(() => cluster.peer(2).heard.includes(`claims ${group.raft.term}`))
   cluster.node.shut(GROUP)
@@ -315,7 +195,7 @@ test('R8: what is led is claimed, and given up at once when the group is shut', 
 })
 
 test('R8: who claims a group hears at once of a higher epoch; R9: no read is confirmed with who does not have the group', async () => {
-  const cluster = await Cluster.start()
+  const cluster = await ScriptedCluster.start()
   const [second] = cluster.peers
   const group = await cluster.open(GROUP, [2, 1, 3])
   second!.obliging = false
@@ -335,19 +215,19 @@ test('R8: who claims a group hears at once of a higher epoch; R9: no read is con
 })
 
 test('R9: a leader that reaches nobody confirms nothing; a node by itself always does', async () => {
-  const cluster = await Cluster.start()
+  const cluster = await ScriptedCluster.start()
   const group = await cluster.leading()
   assert.equal(await cluster.simulation.settle(group.confirm()), true)
   cluster.partition()
   assert.equal(await cluster.simulation.settle(group.confirm()), false)
   await cluster.until(() => group.raft.role !== 'leader')
-  const alone = await Cluster.start(1)
+  const alone = await ScriptedCluster.start(1)
   const own = await alone.leading()
   assert.equal(await alone.simulation.settle(own.confirm()), true)
 })
 
 test('who leads: the highest epoch that anybody claims, never one below that of the own replica', async () => {
-  const cluster = await Cluster.start()
+  const cluster = await ScriptedCluster.start()
   const { node } = cluster
   const claims = async (id: number, epoch: number): Promise<void> => {
     cluster.peer(id).epoch = undefined
@@ -370,13 +250,13 @@ test('who leads: the highest epoch that anybody claims, never one below that of 
 })
 
 test('a leader names itself', async () => {
-  const cluster = await Cluster.start()
+  const cluster = await ScriptedCluster.start()
   const group = await cluster.leading()
   assert.deepEqual(cluster.node.leaderOf(GROUP), { nodeId: 1, epoch: group.raft.term })
 })
 
 test('a process that is gone answers nothing any more, and what it said of laggards and of its disk is forgotten', async () => {
-  const cluster = await Cluster.start()
+  const cluster = await ScriptedCluster.start()
   const { node } = cluster
   cluster.peer(2).liveness.claim(GROUP, term(1))
   cluster.peer(2).liveness.setStatus(Uint8Array.of(1, 1))
@@ -400,14 +280,14 @@ test('a process that is gone answers nothing any more, and what it said of lagga
 })
 
 test('a call to a node that falls silent fails when that counts as gone', async () => {
-  const cluster = await Cluster.start()
+  const cluster = await ScriptedCluster.start()
   const call = follow(cluster.node.cluster.calls.call(two, 99, new Uint8Array(), 60_000))
   cluster.partition()
   await cluster.until(() => call.value instanceof CallError, 3_000)
 })
 
 test('a node that comes hears who lags', async () => {
-  const cluster = await Cluster.start()
+  const cluster = await ScriptedCluster.start()
   await cluster.pass(100)
   assert.ok(cluster.peer(2).frames.includes(FrameKind.LAGGING))
 })
@@ -415,7 +295,7 @@ test('a node that comes hears who lags', async () => {
 // Its disk
 
 test('R8: a node whose disk stalls hands over, and leads nothing new until it answers', async () => {
-  const cluster = await Cluster.start()
+  const cluster = await ScriptedCluster.start()
   const group = await cluster.leading()
   assert.ok(cluster.node.cluster.isFit(one))
   cluster.host.stallDisk(3_000)
@@ -427,7 +307,7 @@ test('R8: a node whose disk stalls hands over, and leads nothing new until it an
 })
 
 test('R8: a node that is about to stop does not campaign, with old groups or with new ones', async () => {
-  const cluster = await Cluster.start()
+  const cluster = await ScriptedCluster.start()
   for (const peer of cluster.peers) peer.obliging = false
   await cluster.open()
   await cluster.simulation.settle(cluster.node.leave(0))
@@ -437,8 +317,36 @@ test('R8: a node that is about to stop does not campaign, with old groups or wit
   assert.equal(cluster.peer(2).count('pre-vote'), 0)
 })
 
+test('what others could take over is what a node leads and they have caught up with', async () => {
+  const cluster = await ScriptedCluster.start()
+  await cluster.open(asLogId('group-1'), [1])
+  await cluster.leading()
+  await cluster.pass(100)
+  assert.equal(cluster.node.ledForOthers(), 1)
+})
+
+test('a node that stops waits for a successor, unless all others that are up stop too', async (t) => {
+  const cases = [
+    { told: [], down: [], waits: true },
+    { told: [3], down: [], waits: true },
+    { told: [2, 3], down: [], waits: false },
+    { told: [2], down: [3], waits: false },
+  ]
+  for (const { told, down, waits } of cases) {
+    const cluster = await ScriptedCluster.start()
+    await cluster.leading()
+    for (const id of down) cluster.peer(id).host.kill()
+    await cluster.pass(100)
+    const isTold = (peer: number): boolean => told.some((id) => id === peer)
+    t.mock.method(cluster.node.cluster.stopOrder, 'isTold', isTold)
+    const beforeMs = cluster.simulation.nowMs
+    await cluster.simulation.settle(cluster.node.leave(100))
+    assert.equal(cluster.simulation.nowMs > beforeMs, waits, `${told.join()} are told`)
+  }
+})
+
 test('a damaged replica is healed from its leader', async () => {
-  const cluster = await Cluster.start()
+  const cluster = await ScriptedCluster.start()
   const group = await cluster.open(GROUP, [2, 1, 3])
   cluster.peer(2).epoch = term(1)
   cluster.peer(2).liveness.claim(GROUP, term(1))
@@ -450,7 +358,7 @@ test('a damaged replica is healed from its leader', async () => {
 // Time
 
 test('many groups begin their elections in turns, so that heartbeats come through', async () => {
-  const cluster = await Cluster.start()
+  const cluster = await ScriptedCluster.start()
   for (const peer of cluster.peers) peer.obliging = false
   cluster.partition()
   await cluster.until(() => !cluster.node.isUp(two) && !cluster.node.isUp(three))
@@ -471,7 +379,7 @@ test('many groups begin their elections in turns, so that heartbeats come throug
 })
 
 test('a node whose groups rest wakes for nothing', async () => {
-  const cluster = await Cluster.start(1)
+  const cluster = await ScriptedCluster.start(1)
   await cluster.leading()
   await cluster.pass(5_000)
   const { events } = cluster.simulation
@@ -480,7 +388,7 @@ test('a node whose groups rest wakes for nothing', async () => {
 })
 
 test('a node that has ended takes part in nothing, and ends once', async () => {
-  const cluster = await Cluster.start()
+  const cluster = await ScriptedCluster.start()
   const group = await cluster.leading()
   const closed = cluster.node.close()
   cluster.peer(2).say(GROUP, { kind: 'higher-term', term: term(9) })
@@ -492,7 +400,7 @@ test('a node that has ended takes part in nothing, and ends once', async () => {
 })
 
 test('it knows what formats its own build reads, and takes none for granted of a node that has not said so', async () => {
-  const { node } = await Cluster.start()
+  const { node } = await ScriptedCluster.start()
   const { max } = KNOWN_LEVELS
   const known = [node.knowsLevel(one, max), node.knowsLevel(one, max + 1), node.knowsLevel(two, 1)]
   assert.deepEqual(known, [true, false, false])

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { asOffset } from '../base/brand.ts'
+import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import { Level } from '../base/format-level.ts'
 import { at } from './testing/fake-log.ts'
 import { LoneGroup, type LoneGroupOptions } from './testing/lone-group.ts'
@@ -90,4 +90,25 @@ test('a replica that closes before it is durable promises nothing', async () => 
   group.sync()
   await turn()
   assert.equal(asked.outcome, false)
+})
+
+test('damage goes by the word of the leader, and not by that of an earlier one', async () => {
+  for (const [term, localStart] of [
+    [1, 0],
+    [2, 4],
+  ] as const) {
+    const group = following({ damage: [2, 4] })
+    group.receive(2, {
+      kind: 'install',
+      term: asLeaderEpoch(term),
+      logStart: asOffset(0),
+      begin: asOffset(5),
+      epochs: [{ epoch: asLeaderEpoch(1), start: asOffset(0) }],
+      keep: at(1, 5),
+      tombstonesRemovedBelow: asOffset(0),
+      snapshot: undefined,
+    })
+    await turn()
+    assert.equal(group.log.localStart, localStart)
+  }
 })

@@ -383,6 +383,14 @@ test('a commit is told at once, unless it may wait: then later, or with the next
   assert.deepEqual(commitsSent(busy), [])
 })
 
+test('a commit that waits is not told by a replica that has closed meanwhile', () => {
+  const group = withNewCommit(true)
+  group.group.pump()
+  group.group.close()
+  group.group.tellCommit()
+  assert.deepEqual(commitsSent(group), [])
+})
+
 test('a new epoch, a question and a log start never wait with the commit', () => {
   const elected = new LoneGroup({ commitMayWait: true })
   elected.lead()

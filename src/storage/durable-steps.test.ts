@@ -124,6 +124,18 @@ const SCENARIOS: readonly Scenario[] = [
     ],
   },
   {
+    name: 'what a write left on a full disk, when it is taken back',
+    prepare: async (world) => {
+      const { disk } = world
+      await world.do(disk.makeDirectory('/logs'))
+      const writer = new SegmentWriter(disk, new FileCache(disk, 4), '/logs')
+      const parts = planParts(undefined, [piece()], SMALL_LOG)
+      await world.do(writer.write('/logs/a', parts))
+      return () => writer.takeBack('/logs/a', parts)
+    },
+    steps: [`truncate /logs/a/${LOG_FILE}.log`],
+  },
+  {
     name: 'the indexes of a segment that takes no more',
     prepare: async (world) => {
       const { disk } = world

@@ -46,6 +46,14 @@ test('sizes that are no longer given back make room for those that are', () => {
   assert.equal(pool.take(1000), small)
 })
 
+test('room is made with as many sizes as it takes', () => {
+  const pool = new MemoryPool(4096)
+  const [one, two, three] = [pool.take(1024), pool.take(2048), pool.take(4096)]
+  for (const memory of [one, two, three]) pool.giveBack(memory)
+  const kept = [one, two, three].map((memory) => pool.take(memory.length) === memory)
+  assert.deepEqual(kept, [false, false, true])
+})
+
 test('the shortest free buffer is taken that is long enough, but none that is far too long', () => {
   const pool = new MemoryPool()
   const [small, short, middle, long] = [2048, MIB, 2 * MIB, 8 * MIB].map((size) => pool.take(size))

@@ -8,8 +8,8 @@ export const EQUIVALENT_STORAGE: Readonly<Record<string, string>> = {
   'find-damage.ts /nextMagic never: found - MAGIC_AT + BATCH_HEADER_BYTES > block.length':
     'what would begin at a header cut off by the end of the block is read anew and checked whole before it is ' +
     'believed, and where it is not, the next block begins before it',
-  'local-store.ts /LocalStore/close no wait for checkpoint: await this.#maintenance.checkpoint()':
-    'the call after it, `Maintenance.close`, waits for the checkpoint that is being written',
+  'memory-pool.ts /MemoryPool/giveBack never: this.#freeBytes <= this.#keptBytesMax':
+    'within the bound, the loop takes nothing from the sizes that follow',
   'log-state.ts /LogState/truncate always: offset < this.fileEnd':
     'where the cut is at or above the end of the files, no segment begins or ends above it, so that none is removed or cut',
 }
@@ -70,8 +70,9 @@ export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
   'formation-status.ts /isPairs always: Array.isArray(value)':
     'what is no array has no `every`: that throws, as the refusal does',
   "group.ts /RaftGroup/receive always: message.kind === 'append'": 'no other message has bytes',
-  "group.ts /RaftGroup/receive always: message.kind === 'install'":
-    'no other message has a snapshot',
+  'group.ts /RaftGroup/begin never: this.#closed': 'a replica that has closed releases nothing',
+  "multiraft.ts /MultiRaft/ledForOthers always: group.raft.role === 'leader'":
+    'only a leader knows of anybody who has caught up',
   ['group.ts /RaftGroup/carryOut exchanged: ' +
   'this.stored.snapshots.settled(effects.committed) … this.#listener.onCommitted(effects.committed)']:
     'what is settled is looked at once a snapshot was written, in a later turn',
