@@ -46,7 +46,7 @@ export interface ObjectList {
 export interface ListedObject {
   readonly name: string
   readonly bytes: number
-  /** By the store's clock. */
+  /** By this machine's clock, also where that of the store differs: an age is this, taken from the present time. */
   readonly modifiedMs: number
 }
 

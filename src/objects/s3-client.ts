@@ -3,6 +3,7 @@
 import type { Env } from '../env/env.ts'
 import { NetError } from '../env/network.ts'
 import type { OutgoingAnswer, OutgoingBody, OutgoingRequest } from '../env/outgoing-http.ts'
+import { readTime } from './iso-time.ts'
 import { refusalOf, refusalOfNetwork, type S3Refusal } from './s3-errors.ts'
 import type { KeySource } from './s3-keys.ts'
 import type { S3Options } from './s3-options.ts'
@@ -38,6 +39,8 @@ export type S3Env = Pick<Env, 'clock' | 'timers' | 'random' | 'outgoingHttp'>
 const PAUSE_MS = 15_000
 const ERROR_BYTES_MAX = 64 * 1024
 const TRIES_MAX = 8
+/** An answer tells its time in whole seconds, and takes a while to come. */
+const CLOCKS_AGREE_MS = 10_000
 /** No further try begins after that, but for the first few: a single lost answer may take most of it. */
 const PATIENCE_MS = 60_000
 const TRIES_MIN = 3
@@ -67,6 +70,13 @@ export class S3Client {
   /** By the clock of the store, as far as it is known. */
   get nowMs(): number {
     return this.#env.clock.nowMs() + this.#skewMs
+  }
+
+  /** What the clock of the store was ahead of ours by an answer that has just come; 0 where they agree or it does not say. */
+  aheadMs({ headers }: OutgoingAnswer): number {
+    const nowMs = this.#env.clock.nowMs()
+    const aheadMs = (readTime(headers['date']) ?? nowMs) - nowMs
+    return Math.abs(aheadMs) < CLOCKS_AGREE_MS ? 0 : aheadMs
   }
 
   /** Resolves with an answer of success. Fails with ObjectStoreError, and with what the body fails with. */

@@ -61,13 +61,17 @@ export class S3Listing {
   }
 
   async #page(query: Readonly<Record<string, string>>): Promise<S3ListPage> {
-    const { body } = await this.#client.send({
+    const answer = await this.#client.send({
       ...{ doing: 'list objects', method: 'GET', query, bytesMax: LIST_BYTES_MAX },
     })
-    const page = readListPage(new TextDecoder().decode(body))
+    const page = readListPage(new TextDecoder().decode(answer.body))
     // Without a token, the store took the question for one of the first version, and would answer the same again and again.
-    if (page !== undefined && page.next !== '') return page
-    const { endpoint } = this.#client.options
-    throw new ObjectStoreError('refused', `list objects: ${endpoint} does not answer as S3 does`)
+    if (page === undefined || page.next === '') {
+      const { endpoint } = this.#client.options
+      throw new ObjectStoreError('refused', `list objects: ${endpoint} does not answer as S3 does`)
+    }
+    const aheadMs = this.#client.aheadMs(answer)
+    const objects = page.objects.map((one) => ({ ...one, modifiedMs: one.modifiedMs - aheadMs }))
+    return { ...page, objects }
   }
 }

@@ -260,6 +260,21 @@ test('a wrong clock of this machine is made up for', () =>
     assert.deepEqual(s3.server.requests, ['PUT a', 'GET a'])
   }))
 
+test('objects are as old as the store says, however wrong the clock of this machine is', () =>
+  eachSeed(1, async ({ store, simulation }) => {
+    const host = simulation.host('node')
+    await store.put('a', objectBody(new Uint8Array(1)))
+    const modifiedMs = async (): Promise<number> => (await store.list('')).objects[0]!.modifiedMs
+    const trueMs = await modifiedMs()
+    for (const skewMs of [-3 * 3_600_000, -60_000, 60_000, 48 * 3_600_000]) {
+      host.skewMs = skewMs
+      const wrongMs = (await modifiedMs()) - (trueMs + skewMs)
+      assert.ok(Math.abs(wrongMs) < 1_000, `${wrongMs} ms with a clock that is ${skewMs} ahead`)
+    }
+    host.skewMs = 2_000
+    assert.equal(await modifiedMs(), trueMs)
+  }))
+
 test('bytes that are not those that were written are found out', () =>
   eachSeed(1, async ({ s3, store }) => {
     await store.put('a', objectBody(testBytes(1000)))
