@@ -4,10 +4,10 @@ import { render } from 'preact'
 import { Api } from './api/client.ts'
 import { Login } from './api/login.ts'
 import { AppContext } from './live/app.ts'
-import { Cell } from './live/cell.ts'
 import { Lags } from './live/lags.ts'
 import { Live } from './live/live.ts'
 import { saidOnArrival } from './live/move-on.ts'
+import { Notice } from './live/notice.ts'
 import { applyTheme } from './live/theme.ts'
 import { Shell } from './shell.tsx'
 
@@ -15,7 +15,8 @@ applyTheme()
 const api = new Api()
 const login = new Login(api)
 const live = new Live(api)
-const done = new Cell(saidOnArrival())
+const done = new Notice()
+const arrival = saidOnArrival()
 const root = document.getElementById('app')
 if (root === null) throw new Error('the page has no place for the console')
 // Where it is not known who is there, every view would ask in vain.
@@ -26,4 +27,5 @@ render(
   </AppContext.Provider>,
   root,
 )
+done.say(arrival)
 void live.run()

@@ -12,10 +12,8 @@ import { views } from './views/views.ts'
 import { clock } from './words/format.ts'
 
 export function Shell() {
-  const { done } = useApp()
   const { path, query } = useRoute()
   const [help, setHelp] = useState(false)
-  const said = useCell(done)
   useKeys(views, () => setHelp(true))
   const [name = 'overview', ...rest] = path
   const current = useRef<HTMLLIElement>(null)
@@ -62,7 +60,7 @@ export function Shell() {
           <view.View key={path.join('/')} path={rest} query={query} />
         )}
       </main>
-      <Toast text={said} hide={() => done.set('')} />
+      <Toast />
       {help && <Help views={views} onClose={() => setHelp(false)} />}
     </div>
   )
@@ -140,13 +138,8 @@ function ThemeSwitch() {
   )
 }
 
-/** What was done, for some seconds. */
-function Toast({ text, hide }: { readonly text: string; readonly hide: () => void }) {
-  useEffect(() => {
-    if (text === '') return undefined
-    const timer = setTimeout(hide, 6000)
-    return () => clearTimeout(timer)
-  }, [text])
+function Toast() {
+  const text = useCell(useApp().done.text)
   return (
     <div class={text === '' ? 'toast' : 'toast shown'} role="status">
       {text}

@@ -4,9 +4,9 @@ import { createContext } from 'preact'
 import { useContext } from 'preact/hooks'
 import type { Api } from '../api/client.ts'
 import type { Login } from '../api/login.ts'
-import type { Cell } from './cell.ts'
 import type { Lags } from './lags.ts'
 import type { Live } from './live.ts'
+import type { Notice } from './notice.ts'
 
 export interface App {
   readonly api: Api
@@ -14,7 +14,7 @@ export interface App {
   readonly live: Live
   readonly lags: Lags
   /** What was done last, in words; read aloud by screen readers. */
-  readonly done: Cell<string>
+  readonly done: Notice
 }
 
 export const AppContext = createContext<App | undefined>(undefined)

@@ -1,6 +1,6 @@
 // Where the reader is, kept in the address after the `#`, so that every view can be linked to, reloaded and gone back to.
 
-import { useEffect, useState } from 'preact/hooks'
+import { useLayoutEffect, useState } from 'preact/hooks'
 
 export interface Route {
   /** `#/topics/orders` is ['topics', 'orders']. */
@@ -27,7 +27,8 @@ export function href(
 
 export function useRoute(): Route {
   const [hash, setHash] = useState(location.hash)
-  useEffect(() => {
+  // It listens from the first drawing on, not from the next frame: no change may fall in between.
+  useLayoutEffect(() => {
     const onChange = (): void => setHash(location.hash)
     addEventListener('hashchange', onChange)
     return () => removeEventListener('hashchange', onChange)
@@ -35,11 +36,16 @@ export function useRoute(): Route {
   return routeOf(hash)
 }
 
-/** Changes the address without a new step in the browser's history: for searches and filters. */
-export function replaceRoute(
+/**
+ * Changes a search or a filter of the view at `path`, without a new step in the browser's history. The caller may be late: the rest
+ * stays as the address has it now, and nothing happens where the reader has left the view.
+ */
+export function changeQuery(
   path: readonly string[],
-  query: Readonly<Record<string, string>>,
+  changed: Readonly<Record<string, string>>,
 ): void {
-  history.replaceState(null, '', href(path, query))
+  const now = routeOf(location.hash)
+  if (path.some((part, i) => part !== now.path[i])) return
+  history.replaceState(null, '', href(now.path, { ...now.query, ...changed }))
   dispatchEvent(new HashChangeEvent('hashchange'))
 }

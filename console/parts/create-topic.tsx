@@ -16,7 +16,7 @@ export function CreateTopic({ onClose }: { readonly onClose: () => void }) {
       ...(partitions === '' ? {} : { partitions: Number(partitions) }),
       ...(replicas === '' ? {} : { replicationFactor: Number(replicas) }),
     })
-    done.set(`Topic ${name.trim()} is created.`)
+    done.say(`Topic ${name.trim()} is created.`)
     location.hash = href(['topics', name.trim()])
   }
   return (

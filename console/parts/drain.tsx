@@ -17,7 +17,7 @@ export function Drain({ node }: { readonly node: NodeStatus }) {
   const { nodeId, draining } = node
   const act = async (): Promise<void> => {
     await api.send('POST', '/cluster/drain', { node: nodeId, undo: draining })
-    done.set(
+    done.say(
       draining ? `Node ${nodeId} takes part again.` : `What node ${nodeId} leads moves to others.`,
     )
   }

@@ -23,7 +23,7 @@ export function Produce(props: {
       value: deletes ? null : value,
       headers: headersOf(headers),
     })
-    done.set(`Written and safe: partition ${partition}, offset ${offset}.`)
+    done.say(`Written and safe: partition ${partition}, offset ${offset}.`)
     onWritten()
   }
   return (

@@ -47,7 +47,7 @@ export function ResetOffsets(props: {
   }, [topic, target, time])
   const act = async (): Promise<void> => {
     await ask(false)
-    done.set(`${group.id} goes on from there in ${topic}.`)
+    done.say(`${group.id} goes on from there in ${topic}.`)
     onDone()
   }
   return (

@@ -1,6 +1,6 @@
 // Where to begin with the records of a topic, and which of them to show.
 
-import { useEffect, useState } from 'preact/hooks'
+import { useLayoutEffect, useState } from 'preact/hooks'
 import type { Search } from '../live/records.ts'
 import { useAnswer } from '../live/use-answer.ts'
 import { readTime } from '../words/when.ts'
@@ -56,10 +56,12 @@ export function SearchForm(props: {
   )
 }
 
-/** The value that is typed, told once the typing rests. */
+/** What is typed is told once the typing rests. A value from elsewhere, such as a link, takes its place. */
 function useTyped(value: string, done: (value: string) => void): [string, (value: string) => void] {
   const [typed, setTyped] = useState(value)
-  useEffect(() => {
+  useLayoutEffect(() => setTyped(value), [value])
+  // The timer ends with the drawing that outdates it. A plain effect would let it run for another frame.
+  useLayoutEffect(() => {
     if (typed === value) return undefined
     const timer = setTimeout(() => done(typed), TYPING_MS)
     return () => clearTimeout(timer)

@@ -17,7 +17,7 @@ export function DeleteTopic({
   const [typed, setTyped] = useState('')
   const act = async (): Promise<void> => {
     await api.send('DELETE', '/topics/{name}', { name })
-    done.set(`Topic ${name} is deleted.`)
+    done.say(`Topic ${name} is deleted.`)
     location.hash = href(['topics'])
   }
   return (
@@ -51,7 +51,7 @@ export function EmptyTopic(props: {
   const { api, done } = useApp()
   const act = async (): Promise<void> => {
     await api.send('DELETE', '/topics/{name}/records', { name })
-    done.set(`Topic ${name} is empty.`)
+    done.say(`Topic ${name} is empty.`)
     onDone()
   }
   return (
@@ -81,7 +81,7 @@ export function AddPartitions(props: {
   const act = async (): Promise<void> => {
     const { name } = props
     await api.send('POST', '/topics/{name}/partitions', { name, total: Number(total) })
-    done.set(`The topic has ${many(Number(total), 'partition')} now.`)
+    done.say(`The topic has ${many(Number(total), 'partition')} now.`)
     props.onDone()
   }
   return (

@@ -2,7 +2,7 @@
 
 import type { ClusterStatus, ConfigChange } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
-import { replaceRoute } from '../live/route.ts'
+import { changeQuery } from '../live/route.ts'
 import { useAnswer } from '../live/use-answer.ts'
 import { useCell } from '../live/use-cell.ts'
 import { ConfigTable } from '../parts/config-table.tsx'
@@ -19,7 +19,7 @@ export function Configs({ query }: ViewProps) {
   )
   const change = async (changes: ConfigChange): Promise<void> => {
     await api.send('PATCH', '/configs', changes)
-    done.set('Changed on all nodes.')
+    done.say('Changed on all nodes.')
     configs.again()
   }
   return (
@@ -36,7 +36,7 @@ function NodeChoice({ cluster, node }: { readonly cluster: ClusterStatus; readon
     <select
       aria-label="Node"
       value={node === '' ? String(cluster.nodeId) : node}
-      onChange={(event) => replaceRoute(['configs'], { node: event.currentTarget.value })}
+      onChange={(event) => changeQuery(['configs'], { node: event.currentTarget.value })}
     >
       {cluster.nodes.map(({ nodeId }) => (
         <option key={nodeId} value={String(nodeId)}>

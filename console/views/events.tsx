@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks'
 import type { ClusterEvent } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
-import { replaceRoute } from '../live/route.ts'
+import { changeQuery } from '../live/route.ts'
 import { useCell } from '../live/use-cell.ts'
 import { EventList } from '../parts/event-list.tsx'
 import { Page, Panel } from '../parts/page.tsx'
@@ -33,8 +33,7 @@ export function Events({ query }: ViewProps) {
   const events = useCell(live.events)
   const [shown, setShown] = useState(SHOWN)
   const { kind = '', level = '', search = '' } = query
-  const find = (changed: Record<string, string>): void =>
-    replaceRoute(['events'], { ...query, ...changed })
+  const find = (changed: Record<string, string>): void => changeQuery(['events'], changed)
   const found = events
     .filter((event) => kind === '' || event.kind === kind)
     .filter((event) => level === '' || event.level !== 'info')

@@ -154,7 +154,7 @@ function DeleteGroup({ id, onClose }: { readonly id: string; readonly onClose: (
   const { api, done } = useApp()
   const act = async (): Promise<void> => {
     await api.send('DELETE', '/groups/{id}', { id })
-    done.set(`Group ${id} is deleted.`)
+    done.say(`Group ${id} is deleted.`)
     location.hash = href(['groups'])
   }
   return (

@@ -4,7 +4,7 @@ import { useEffect } from 'preact/hooks'
 import type { Api } from '../api/client.ts'
 import type { GroupPage, GroupRow } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
-import { replaceRoute } from '../live/route.ts'
+import { changeQuery } from '../live/route.ts'
 import { useAnswer } from '../live/use-answer.ts'
 import { groupColumns } from '../parts/group-columns.tsx'
 import { Page } from '../parts/page.tsx'
@@ -34,7 +34,7 @@ function List({ search }: { readonly search: string }) {
         <Search
           label="Find a group"
           value={search}
-          onChange={(text) => replaceRoute(['groups'], { search: text })}
+          onChange={(text) => changeQuery(['groups'], { search: text })}
         />
       </div>
       <Loaded answer={groups}>{(rows) => <Found rows={rows} search={search} />}</Loaded>

@@ -3,7 +3,7 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { useApp } from '../live/app.ts'
 import { RecordReader, type Search } from '../live/records.ts'
-import { href, replaceRoute } from '../live/route.ts'
+import { changeQuery, href } from '../live/route.ts'
 import { useCell } from '../live/use-cell.ts'
 import { Page } from '../parts/page.tsx'
 import { Produce } from '../parts/produce.tsx'
@@ -30,10 +30,7 @@ export function Messages({ path, query }: ViewProps) {
   const { partition = '', from, at = '', key = '', contains = '' } = query
   const start = starts.find((one) => one === from) ?? 'newest'
   const search = { topic, partition, from: start, at, key, contains }
-  const find = (changed: Partial<Search>): void => {
-    const { topic: _, ...rest } = { ...search, ...changed }
-    replaceRoute(['messages', topic], rest)
-  }
+  const find = (changed: Partial<Search>): void => changeQuery(['messages', topic], changed)
   return (
     <Page
       title={topic}

@@ -154,7 +154,7 @@ function Settings({ topic }: { readonly topic: string }) {
   )
   const change = async (changes: ConfigChange): Promise<void> => {
     await api.send('PATCH', '/topics/{name}/configs', { name: topic, ...changes })
-    done.set('Changed.')
+    done.say('Changed.')
     configs.again()
   }
   return (

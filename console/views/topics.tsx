@@ -2,7 +2,7 @@
 
 import { useState } from 'preact/hooks'
 import type { TopicRow } from '../api/types.ts'
-import { href, replaceRoute } from '../live/route.ts'
+import { changeQuery, href } from '../live/route.ts'
 import { allTopics, someTopics, type TopicList } from '../live/topic-list.ts'
 import { useAnswer } from '../live/use-answer.ts'
 import { CreateTopic } from '../parts/create-topic.tsx'
@@ -61,8 +61,7 @@ function List({ query }: { readonly query: ViewProps['query'] }) {
     early ? someTopics(api, { internal, search }, signal) : NONE,
   )
   const topics = early ? found : listed
-  const find = (changed: Record<string, string>): void =>
-    replaceRoute(['topics'], { ...query, ...changed })
+  const find = (changed: Record<string, string>): void => changeQuery(['topics'], changed)
   return (
     <Page
       title="Topics"

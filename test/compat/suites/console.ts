@@ -8,6 +8,7 @@ import { equal } from '../clients/host.ts'
 import { ConsolePage } from '../console-page.ts'
 import type { Context, Suite, Test } from '../suite.ts'
 import { failureTests } from './console-failures.ts'
+import { timingTests } from './console-timing.ts'
 import { useTests } from './console-use.ts'
 import { viewTests } from './console-views.ts'
 import { writeSampleReport } from './console-report.ts'
@@ -32,9 +33,9 @@ export const consoleSuite: Suite = {
   needs: ['chromium'],
   async tests(context) {
     const bench = await prepare(context)
-    return [...viewTests(bench), ...useTests(bench), ...failureTests(bench)].map((test) =>
-      withoutComplaints(test, bench.console),
-    )
+    return [viewTests, useTests, timingTests, failureTests]
+      .flatMap((tests) => tests(bench))
+      .map((test) => withoutComplaints(test, bench.console))
   },
 }
 

@@ -1,0 +1,99 @@
+// What the console does a while later, on a page whose clock the test moves: a timer never undoes what happened after it was set.
+
+import { equal } from '../clients/host.ts'
+import type { ConsolePage } from '../console-page.ts'
+import type { Test } from '../suite.ts'
+import type { ConsoleBench } from './console.ts'
+
+/** The page has drawn itself after so long, and no timer of the console has run out. */
+const FRAMES_MS = 100
+
+export function timingTests(bench: ConsoleBench): readonly Test[] {
+  const test = (name: string, topic: string, use: Use): Test => ({
+    name,
+    run: () => withStillClock(bench, topic, use),
+  })
+  return [
+    test('a confirmation outlasts the one before', 'confirmed', confirmations),
+    test('typing does not undo a later choice', 'typed', laterChoice),
+    test('typing does not lead back to a view that was left', 'left', leftView),
+    test('the fields of a search follow the address', 'followed', followedAddress),
+  ]
+}
+
+type Use = (console: ConsolePage, topic: string) => Promise<void>
+
+/** The page shows the messages of a new topic, and its time passes only when the test says so. */
+async function withStillClock(bench: ConsoleBench, topic: string, use: Use): Promise<void> {
+  const console = await bench.open(bench.cluster.httpPort(1))
+  const { page } = console
+  try {
+    await console.api('/topics', 'POST', { name: topic, partitions: 1 })
+    await page.clock.install()
+    await console.go(`messages/${topic}`)
+    await page.reload()
+    await console.shows('There are no messages here')
+    await page.clock.pauseAt(Date.now() + 60_000)
+    await use(console, topic)
+    equal(console.complaints(), [], 'complaints of the page')
+  } finally {
+    await page.close()
+  }
+}
+
+async function confirmations(console: ConsolePage): Promise<void> {
+  const { clock } = console.page
+  const said = (): Promise<string | null> => console.page.locator('.toast').textContent()
+  const write = async (offset: number): Promise<string> => {
+    await console.press('Write a message')
+    await clock.runFor(FRAMES_MS)
+    await console.press(/^Write$/)
+    const text = `Written and safe: partition 0, offset ${offset}.`
+    await console.shows(text)
+    return text
+  }
+  await write(0)
+  await clock.runFor(3000)
+  const second = await write(1)
+  // The time of the first one runs out before the page has had another frame.
+  await clock.fastForward(4000)
+  equal(await said(), second, 'the confirmation after four seconds')
+  await clock.runFor(3000)
+  equal(await said(), '', 'the confirmation after seven seconds')
+}
+
+async function laterChoice(console: ConsolePage, topic: string): Promise<void> {
+  const { page } = console
+  await console.fill('Key', 'k')
+  await page.clock.runFor(FRAMES_MS)
+  await page.getByLabel('Where to begin').selectOption('oldest')
+  await console.fill('Find text in messages', 'v')
+  await page.clock.runFor(1000)
+  equal(await placeOf(console), `#/messages/${topic}?from=oldest&key=k&contains=v`, 'the address')
+}
+
+async function leftView(console: ConsolePage): Promise<void> {
+  const { page } = console
+  await console.fill('Key', 'k')
+  await page.clock.runFor(FRAMES_MS)
+  await console.go('events')
+  await page.getByRole('heading', { name: 'Events', level: 1 }).waitFor()
+  await page.clock.fastForward(1000)
+  equal(await placeOf(console), '#/events', 'the address')
+}
+
+async function followedAddress(console: ConsolePage, topic: string): Promise<void> {
+  const { page } = console
+  await console.fill('Key', 'typed')
+  await page.clock.runFor(1000)
+  await console.go(`messages/${topic}?key=linked`)
+  await console.same(
+    'the key',
+    () => page.getByLabel('Key', { exact: true }).inputValue(),
+    async () => 'linked',
+  )
+}
+
+function placeOf({ page }: ConsolePage): Promise<string> {
+  return page.evaluate<string>('location.hash')
+}
