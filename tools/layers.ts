@@ -9,7 +9,7 @@ export const layers: readonly (readonly string[])[] = [
   ['cluster'],
   ['replication'],
   ['replicated'],
-  ['partition', 'controller', 'groups', 'transactions', 'tiering'],
+  ['partition', 'controller', 'groups', 'transactions', 'share', 'tiering'],
   ['broker', 'backup'],
   ['admin', 'restore'],
   ['server'],

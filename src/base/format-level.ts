@@ -34,9 +34,17 @@ export const Level = {
   BUCKET_LEASE: 7,
   /** Record batches may hold timestamps beyond ±2^53. */
   WIDE_TIMESTAMPS: 7,
+  /** Logs may hold transactional batches and markers; producer snapshots hold open transactions; `__transaction_state` exists. */
+  TRANSACTIONS: 8,
+  /** `__consumer_offsets` holds groups of the consumer protocol (KIP-848). */
+  CONSUMER_GROUPS: 9,
+  /** The metadata holds group configs. */
+  GROUP_CONFIGS: 9,
+  /** `__consumer_offsets` holds share groups (KIP-932); `__share_group_state` exists. */
+  SHARE_GROUPS: 10,
 } as const
 
-export const KNOWN_LEVELS: LevelRange = { min: Level.FIRST, max: Level.BUCKET_LEASE }
+export const KNOWN_LEVELS: LevelRange = { min: Level.FIRST, max: Level.SHARE_GROUPS }
 
 /** As Kafka's clients and tools see it, among the cluster's features. */
 export const LEVEL_FEATURE = 'chronik.version'

@@ -3,6 +3,10 @@
 
 import { APIS, type KnownApi } from '../protocol/apis.ts'
 import { AclOperation, type NeedsOfEach } from '../security/rights.ts'
+import { consumerGroupApis } from './api-tables/consumer-group.ts'
+import { shareFetchApis } from './api-tables/share-fetch.ts'
+import { shareGroupApis } from './api-tables/share-group.ts'
+import { transactionApis } from './api-tables/transaction.ts'
 import { served, type ServedApi } from './dispatcher.ts'
 import { AlterClientQuotasHandler } from './handlers/alter-client-quotas.ts'
 import { AlterConfigsHandler } from './handlers/alter-configs.ts'
@@ -71,6 +75,10 @@ export function servedApis(services: Services): readonly ServedApi[] {
     ...topicApis(services),
     ...clusterApis(services),
     ...tokenApis(services),
+    ...transactionApis(services),
+    ...consumerGroupApis(services),
+    ...shareGroupApis(services),
+    ...shareFetchApis(services),
   }
   return byKey(table)
 }

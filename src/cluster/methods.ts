@@ -27,6 +27,14 @@ export const CallMethod = {
   BUILD: 12,
   /** Who of two nodes that were told to stop goes first (`stop-order.ts`). Only for builds that say that they know it. */
   STOPPING: 13,
+  /** To a transaction coordinator: partition joins, and questions about transactions that stay open. From `Level.TRANSACTIONS`. */
+  TRANSACTION_COORDINATOR: 14,
+  /** To the leader of partitions: write these transaction markers. From `Level.TRANSACTIONS`. */
+  TRANSACTION_MARKERS: 15,
+  /** To a share coordinator: initialize, read, write or delete the state of share partitions. From `Level.SHARE_GROUPS`. */
+  SHARE_STATE: 16,
+  /** To the leader of a share partition or of a dead-letter partition. From `Level.SHARE_GROUPS`. */
+  SHARE_PARTITION: 17,
 } as const
 
 /** What a build says that it answers: all methods up to here. */

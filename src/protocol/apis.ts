@@ -3,6 +3,10 @@
 
 import type { AnyApi } from './message.ts'
 import { alterConfigs } from './messages/alter-configs.ts'
+import { CONSUMER_GROUP_APIS } from './families/consumer-group.ts'
+import { SHARE_FETCH_APIS } from './families/share-fetch.ts'
+import { SHARE_GROUP_APIS } from './families/share-group.ts'
+import { TRANSACTION_APIS } from './families/transaction.ts'
 import { alterClientQuotas } from './messages/alter-client-quotas.ts'
 import { alterUserScramCredentials } from './messages/alter-user-scram-credentials.ts'
 import { apiVersions } from './messages/api-versions.ts'
@@ -100,6 +104,10 @@ export const APIS = {
   ListTransactions: listTransactions,
   ListConfigResources: listConfigResources,
   DescribeTopicPartitions: describeTopicPartitions,
+  ...TRANSACTION_APIS,
+  ...CONSUMER_GROUP_APIS,
+  ...SHARE_GROUP_APIS,
+  ...SHARE_FETCH_APIS,
 } as const satisfies Readonly<Record<string, AnyApi>>
 
 export type KnownApi = keyof typeof APIS

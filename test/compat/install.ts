@@ -154,8 +154,7 @@ async function provideKafka(): Promise<string | undefined> {
   const pom = path.join(here, 'pom.xml')
   const version = /<kafka.version>(.*)<\/kafka.version>/.exec(readFileSync(pom, 'utf8'))?.[1] ?? ''
   const have = existsSync(kafkaLibraries) ? readdirSync(kafkaLibraries) : []
-  const wanted = ['kafka_2.13', 'connect-mirror'].map((name) => `${name}-${version}.jar`)
-  if (wanted.every((jar) => have.includes(jar))) return undefined
+  if (have.includes(`kafka_2.13-${version}.jar`)) return undefined
   return mavenJars(pom, kafkaLibraries, 'Kafka')
 }
 

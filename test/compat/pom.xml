@@ -6,7 +6,8 @@
   <artifactId>compat</artifactId>
   <version>1</version>
   <properties>
-    <kafka.version>4.3.0</kafka.version>
+    <kafka.version>4.4.0</kafka.version>
+    <mirror.version>4.3.0</mirror.version>
     <log4j.version>2.25.1</log4j.version>
   </properties>
   <dependencies>
@@ -22,8 +23,13 @@
     </dependency>
     <dependency>
       <groupId>org.apache.kafka</groupId>
-      <artifactId>connect-mirror</artifactId>
+      <artifactId>connect-api</artifactId>
       <version>${kafka.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>connect-mirror</artifactId>
+      <version>${mirror.version}</version>
     </dependency>
     <dependency>
       <groupId>org.apache.kafka</groupId>

@@ -23,6 +23,10 @@ import { superusersProblem } from './superusers.ts'
 import { tierCopyingConfigs } from './tier-copying-configs.ts'
 import { tierReadingConfigs } from './tier-reading-configs.ts'
 import { topicConfigs } from './topic-configs.ts'
+import { transactionConfigs } from './transaction-configs.ts'
+import { consumerGroupConfigs } from './consumer-group-configs.ts'
+import { shareGroupConfigs } from './share-group-configs.ts'
+import { sharePartitionConfigs } from './share-partition-configs.ts'
 
 const MIB = 1024 * 1024
 const STANDARD_AUTHORIZER = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'
@@ -351,6 +355,10 @@ export const brokerConfigs = {
   ...objectStoreConfigs,
   ...tierCopyingConfigs,
   ...tierReadingConfigs,
+  ...transactionConfigs,
+  ...consumerGroupConfigs,
+  ...shareGroupConfigs,
+  ...sharePartitionConfigs,
   'chronik.groups.max': intConfig({
     default: 20_000,
     min: 1,

@@ -1,0 +1,5 @@
+// The broker configs of transactions.
+
+export const transactionConfigs = {
+  //
+}

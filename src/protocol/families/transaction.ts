@@ -1,0 +1,5 @@
+// The messages of transactions.
+
+export const TRANSACTION_APIS = {
+  //
+} as const
