@@ -1,0 +1,79 @@
+// ShareAcknowledge (key 79): a share consumer says what became of the records that it acquired (KIP-932). 2: renewals of locks
+// (KIP-1222).
+
+import { api } from '../message.ts'
+import {
+  array,
+  bool,
+  field,
+  int16,
+  int32,
+  int64Clamped,
+  int8,
+  nullable,
+  string,
+  struct,
+  uuid,
+} from '../schema.ts'
+
+/** `GAP`: the consumer found no record at the offset. */
+export const AcknowledgeType = { GAP: 0, ACCEPT: 1, RELEASE: 2, REJECT: 3, RENEW: 4 } as const
+export type AcknowledgeType = (typeof AcknowledgeType)[keyof typeof AcknowledgeType]
+
+/** Between the two, each request of a share session has the epoch of the previous one plus one. */
+export const ShareSessionEpoch = { OPEN: 0, CLOSE: -1 } as const
+
+/** `acknowledgeTypes` has one type for the whole range, or one for each offset. */
+export const acknowledgementBatch = struct([
+  field('firstOffset', int64Clamped),
+  field('lastOffset', int64Clamped),
+  field('acknowledgeTypes', array(int8)),
+])
+
+export const shareLeader = struct([field('leaderId', int32), field('leaderEpoch', int32)])
+
+export const shareNodeEndpoint = struct([
+  field('nodeId', int32),
+  field('host', string),
+  field('port', int32),
+  field('rack', nullable(string), { default: null }),
+])
+
+const acknowledgePartition = struct([
+  field('partitionIndex', int32),
+  field('acknowledgementBatches', array(acknowledgementBatch)),
+])
+
+const acknowledgeTopic = struct([
+  field('topicId', uuid),
+  field('partitions', array(acknowledgePartition)),
+])
+
+const partitionData = struct([
+  field('partitionIndex', int32),
+  field('errorCode', int16),
+  field('errorMessage', nullable(string), { default: null }),
+  field('currentLeader', shareLeader),
+])
+
+const topicResponse = struct([field('topicId', uuid), field('partitions', array(partitionData))])
+
+export const shareAcknowledge = api({
+  name: 'ShareAcknowledge',
+  versions: [1, 2],
+  request: struct([
+    field('groupId', nullable(string), { default: null }),
+    field('memberId', nullable(string)),
+    field('shareSessionEpoch', int32),
+    field('isRenewAck', bool, { since: 2, default: false }),
+    field('topics', array(acknowledgeTopic)),
+  ]),
+  response: struct([
+    field('throttleTimeMs', int32, { default: 0 }),
+    field('errorCode', int16),
+    field('errorMessage', nullable(string), { default: null }),
+    field('acquisitionLockTimeoutMs', int32, { since: 2, ignorable: true }),
+    field('responses', array(topicResponse)),
+    field('nodeEndpoints', array(shareNodeEndpoint)),
+  ]),
+})

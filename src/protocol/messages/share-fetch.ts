@@ -1,0 +1,77 @@
+// ShareFetch (key 78): a share consumer acquires records, and may acknowledge earlier ones in the same request (KIP-932). 2: acquire
+// modes (KIP-1206) and renewals of locks (KIP-1222).
+
+import { api } from '../message.ts'
+import {
+  array,
+  bool,
+  field,
+  int16,
+  int32,
+  int64,
+  int8,
+  nullable,
+  records,
+  string,
+  struct,
+  uuid,
+} from '../schema.ts'
+import { acknowledgementBatch, shareLeader, shareNodeEndpoint } from './share-acknowledge.ts'
+
+/** `BATCH_OPTIMIZED` may exceed `maxRecords` to end at a batch boundary; `RECORD_LIMIT` never does. */
+export const ShareAcquireMode = { BATCH_OPTIMIZED: 0, RECORD_LIMIT: 1 } as const
+
+const fetchPartition = struct([
+  field('partitionIndex', int32),
+  field('acknowledgementBatches', array(acknowledgementBatch)),
+])
+
+const fetchTopic = struct([field('topicId', uuid), field('partitions', array(fetchPartition))])
+
+const forgottenTopic = struct([field('topicId', uuid), field('partitions', array(int32))])
+
+const acquiredRecords = struct([
+  field('firstOffset', int64),
+  field('lastOffset', int64),
+  field('deliveryCount', int16),
+])
+
+const partitionData = struct([
+  field('partitionIndex', int32),
+  field('errorCode', int16),
+  field('errorMessage', nullable(string), { default: null }),
+  field('acknowledgeErrorCode', int16),
+  field('acknowledgeErrorMessage', nullable(string), { default: null }),
+  field('currentLeader', shareLeader),
+  field('records', records),
+  field('acquiredRecords', array(acquiredRecords)),
+])
+
+const topicResponse = struct([field('topicId', uuid), field('partitions', array(partitionData))])
+
+export const shareFetch = api({
+  name: 'ShareFetch',
+  versions: [1, 2],
+  request: struct([
+    field('groupId', nullable(string), { default: null }),
+    field('memberId', nullable(string)),
+    field('shareSessionEpoch', int32),
+    field('maxWaitMs', int32),
+    field('minBytes', int32),
+    field('maxBytes', int32, { default: 2147483647 }),
+    field('maxRecords', int32),
+    field('batchSize', int32),
+    field('shareAcquireMode', int8, { since: 2, default: 0, ignorable: true }),
+    field('isRenewAck', bool, { since: 2, default: false }),
+    field('topics', array(fetchTopic)),
+    field('forgottenTopicsData', array(forgottenTopic)),
+  ]),
+  response: struct([
+    field('throttleTimeMs', int32, { default: 0 }),
+    field('errorCode', int16),
+    field('errorMessage', nullable(string), { default: null }),
+    field('acquisitionLockTimeoutMs', int32),
+    field('responses', array(topicResponse)),
+    field('nodeEndpoints', array(shareNodeEndpoint)),
+  ]),
+})

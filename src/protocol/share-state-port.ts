@@ -1,0 +1,50 @@
+// How the group coordinator reaches the state of share partitions, which the share coordinator (`src/share`) keeps. It stands for
+// Kafka's InitializeShareGroupState, ReadShareGroupStateSummary and DeleteShareGroupState, which Chronik does not offer to clients.
+
+import type { ErrorCode } from './error-codes.ts'
+
+export interface ShareTopicPartition {
+  readonly topicId: string
+  readonly partition: number
+}
+
+/** A start offset that is not chosen yet: the partition's leader chooses it by `share.auto.offset.reset` at the first fetch. */
+export const UNSET_START_OFFSET = -1
+
+export interface ShareStateResult extends ShareTopicPartition {
+  readonly errorCode: ErrorCode
+  readonly errorMessage: string | null
+}
+
+export interface ShareStateSummary extends ShareStateResult {
+  /** -1 where the partition has no state, or its start offset is not chosen yet. */
+  readonly startOffset: number
+  readonly leaderEpoch: number
+  readonly stateEpoch: number
+  /** Offsets at or above the start offset that are done; lag = end offset - start offset - this. -1: not known. */
+  readonly deliveryCompleteCount: number
+}
+
+/**
+ * Works from any node. Each call resolves, once its effect is committed, with one result for each partition in the order given, and
+ * never rejects. It retries for some seconds while coordinators move, and creates `__share_group_state` where that is missing. After
+ * COORDINATOR_NOT_AVAILABLE the outcome is unknown, and the call may be repeated.
+ */
+export interface ShareStatePort {
+  /**
+   * Replaces the state with an empty one at `startOffset`, and fences the partition's leader, which loads the new state. FENCED_STATE_EPOCH
+   * where the stored state epoch is higher. A repeated call with the stored state epoch and UNSET_START_OFFSET changes nothing.
+   * `stateEpoch` is the group epoch, which must be raised for each reset of offsets.
+   */
+  initialize(
+    groupId: string,
+    stateEpoch: number,
+    partitions: readonly (ShareTopicPartition & { readonly startOffset: number })[],
+  ): Promise<ShareStateResult[]>
+  summarize(
+    groupId: string,
+    partitions: readonly ShareTopicPartition[],
+  ): Promise<ShareStateSummary[]>
+  /** Succeeds where there is no state, too. The state of deleted topics is removed without this call. */
+  delete(groupId: string, partitions: readonly ShareTopicPartition[]): Promise<ShareStateResult[]>
+}
