@@ -40,6 +40,12 @@ interface LocalTopic {
 /** Where a log's records are that have gone from this node's disk. */
 export type OlderRecordsOf = (log: ReplicatedLog) => OlderRecords
 
+/** A coordinator, which keeps its state in the replicas of an internal topic that are on this node. */
+export interface InternalTopicOwner {
+  addPartition(index: number, log: ReplicatedLog): void
+  removePartition(index: number): void
+}
+
 export interface PartitionsOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>
   readonly nodeId: NodeId
@@ -65,6 +71,7 @@ export class Partitions {
   readonly #logChanges: TurnQueue
   readonly #byId = new Map<string, LocalTopic>()
   readonly #byName = new Map<string, LocalTopic>()
+  readonly #owners = new Map<string, InternalTopicOwner>()
   #stopListening: (() => void) | undefined
   #closed = false
 
@@ -76,6 +83,17 @@ export class Partitions {
     this.#metadata = options.metadata
     this.#groups = options.groups
     this.#olderRecordsOf = options.olderRecordsOf
+    this.host(OFFSETS_TOPIC, options.groups)
+  }
+
+  /** Gives the local replicas of an internal topic to its coordinator. Call it before `start`. */
+  host(topic: string, owner: InternalTopicOwner): void {
+    this.#owners.set(topic, owner)
+  }
+
+  /** A user's topic may have the name of an internal topic that was added later. */
+  #ownerOf({ name, isInternal }: TopicImage): InternalTopicOwner | undefined {
+    return isInternal ? this.#owners.get(name) : undefined
   }
 
   /** Follows the image from now on; resolves when every partition that it has on this node is open. */
@@ -178,7 +196,7 @@ export class Partitions {
     const open = partitions.filter((partition) => partition !== undefined)
     for (const [i, partition] of open.entries()) {
       if (i > 0 && i % QUEUED_PER_TURN === 0) await this.#nextTurn()
-      if (image.name === OFFSETS_TOPIC) this.#groups.removePartition(partition.index)
+      this.#ownerOf(image)?.removePartition(partition.index)
       this.#drop(partition)
     }
   }
@@ -235,7 +253,7 @@ export class Partitions {
     if (topic.deleted) return this.#drop(partition)
     this.#host.configure(log.id, logConfigOf(topic.config))
     topic.partitions[index] = partition
-    if (topic.image.name === OFFSETS_TOPIC) this.#groups.addPartition(index, log)
+    this.#ownerOf(topic.image)?.addPartition(index, log)
   }
 
   #openFailed(topic: LocalTopic, index: number, error: unknown): void {

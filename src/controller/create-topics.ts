@@ -3,6 +3,7 @@
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { validateTopicConfigs } from '../base/config/validate.ts'
+import { LEVEL_FEATURE } from '../base/format-level.ts'
 import type { BoundLog } from '../env/bound-log.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import type { Decision } from '../replicated/state-machine.ts'
@@ -14,12 +15,8 @@ import {
   DONE,
   failed,
 } from './commands.ts'
-import {
-  INTERNAL_TOPICS,
-  METADATA_TOPIC,
-  OFFSETS_TOPIC,
-  TRANSACTIONS_TOPIC,
-} from './metadata-image.ts'
+import { internalTopicsIn, internalTopicSpec } from './internal-topics.ts'
+import { levelOf, METADATA_TOPIC } from './metadata-image.ts'
 import { type MetadataRecord, newTopicRecords } from './metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata-state.ts'
 import { checkAssignments, place, type Placement, type PlacementNode } from './placement.ts'
@@ -41,12 +38,6 @@ export interface DecisionContext {
   readonly bounds: Pick<BoundLog, 'refused'>
   readonly tiering: TieringRules
 }
-
-/** What the node itself sets on internal topics; configs that a client gives come on top. */
-const INTERNAL_CONFIGS: readonly ConfigText[] = [
-  { name: 'cleanup.policy', value: 'compact' },
-  { name: 'segment.bytes', value: String(100 * 1024 * 1024) },
-]
 
 /** `twice`: names that the request has more than once, perhaps in another piece of it. */
 export function decideCreateTopics(
@@ -103,13 +94,12 @@ export function decideAutoCreate(
 
 function autoTopic({ broker, nodes }: DecisionContext): (name: string) => CreateTopic {
   return (name) => {
-    const offsets = name === OFFSETS_TOPIC
+    const layout = internalTopicSpec(name)?.layout(broker)
     return {
       name,
-      numPartitions: offsets ? broker['offsets.topic.num.partitions'] : -1,
-      replicationFactor: offsets
-        ? internalReplicas(broker['offsets.topic.replication.factor'], nodes.length)
-        : -1,
+      numPartitions: layout?.partitions ?? -1,
+      replicationFactor:
+        layout === undefined ? -1 : internalReplicas(layout.replicationFactor, nodes.length),
       assignments: [],
       configs: [],
     }
@@ -136,9 +126,11 @@ function decideOne(
 ): TopicDecision {
   const nameError = checkName(state, topic.name)
   if (nameError !== undefined) return refused(topic, nameError)
-  const configError = validateTopicConfigs(topic.configs.map(({ name, value }) => [name, value]))
+  const configError =
+    validateTopicConfigs(topic.configs.map(({ name, value }) => [name, value])) ??
+    fixedConfigConflict(topic)
   if (configError !== undefined) return refused(topic, failed('INVALID_CONFIG', configError))
-  const isInternal = INTERNAL_TOPICS.includes(topic.name)
+  const isInternal = internalTopicSpec(topic.name) !== undefined
   const after = new Map(topic.configs.map(({ name, value }) => [name, value]))
   const asked = { isInternal, before: new Map<string, string>(), after }
   const tieringError = tieringProblem(state, asked, context.tiering)
@@ -154,7 +146,7 @@ function decideOne(
 
   const id = context.newId()
   const configs = new Map<string, string>()
-  for (const { name, value } of [...(isInternal ? INTERNAL_CONFIGS : []), ...topic.configs]) {
+  for (const { name, value } of [...presetConfigs(topic.name, context.broker), ...topic.configs]) {
     if (value !== null) configs.set(name, value)
   }
   const changes: MetadataRecord[] = [
@@ -170,17 +162,42 @@ function decideOne(
   return { changes, response: { ...result, topicId: id, configs } }
 }
 
+/** What the node itself sets on an internal topic; configs that a client gives come on top. */
+function presetConfigs(topic: string, broker: BrokerConfigs): ConfigText[] {
+  const spec = internalTopicSpec(topic)
+  if (spec === undefined) return []
+  return [
+    ...Array.from(spec.fixed, ([name, value]) => ({ name, value })),
+    { name: 'segment.bytes', value: String(spec.layout(broker).segmentBytes) },
+  ]
+}
+
+function fixedConfigConflict({ name: topic, configs }: CreateTopic): string | undefined {
+  const fixed = internalTopicSpec(topic)?.fixed
+  const conflict = configs.find(
+    ({ name, value }) => value !== null && (fixed?.get(name) ?? value) !== value,
+  )
+  if (conflict === undefined) return undefined
+  return `The internal topic ${topic} needs ${conflict.name}=${fixed?.get(conflict.name)}`
+}
+
 function checkName(state: MetadataState, name: string): CommandResult | undefined {
   const problem = topicNameProblem(name)
   if (problem !== undefined) return failed('INVALID_TOPIC_EXCEPTION', problem)
   if (name === METADATA_TOPIC) {
     return failed('INVALID_REQUEST', `Topic '${name}' is an internal topic and can't be created.`)
   }
-  if (name === TRANSACTIONS_TOPIC) {
-    return failed('INVALID_REQUEST', `Topic '${name}': transactions are not available yet.`)
-  }
   if (state.topics.has(name)) {
     return failed('TOPIC_ALREADY_EXISTS', `Topic '${name}' already exists.`)
+  }
+  const internal = internalTopicSpec(name)
+  if (internal !== undefined) {
+    // A user's topic with a similar name must not keep a coordinator from working, so collisions do not count.
+    if (levelOf(state) >= internal.level) return undefined
+    return failed(
+      'INVALID_REQUEST',
+      `Topic '${name}' is an internal topic that needs ${LEVEL_FEATURE} ${internal.level}: run "chronik cluster upgrade".`,
+    )
   }
   if (!hasCollisionCharacters(name)) return undefined
   const other = state.namesByCollision.get(unifyCollisionCharacters(name))
@@ -212,7 +229,7 @@ function placeNew(
   }
   const count = numPartitions === -1 ? broker['num.partitions'] : numPartitions
   const partitionsMax = broker['chronik.partitions.max']
-  if (count > partitionsMax && !INTERNAL_TOPICS.includes(topic.name)) {
+  if (count > partitionsMax && internalTopicSpec(topic.name) === undefined) {
     bounds.refused('a partition', 'chronik.partitions.max', partitionsMax)
     return refusedPlacement(
       'INVALID_PARTITIONS',
@@ -253,13 +270,13 @@ function refusedPlacement(error: Parameters<typeof failed>[0], message: string):
   return { ok: false, error: failed(error, message) }
 }
 
-/** The cluster's own bounds; past them it refuses rather than fall over. What it makes for itself does not count: groups need it. */
+/** The cluster's own bounds; past them it refuses rather than fall over. What it makes for itself does not count: coordinators need it. */
 export function checkBounds(
   { topics, partitionCount }: MetadataState,
   added: { readonly topics: number; readonly partitions: number },
   { broker, bounds }: Pick<DecisionContext, 'broker' | 'bounds'>,
 ): CommandResult | undefined {
-  const internal = INTERNAL_TOPICS.flatMap((name) => topics.get(name) ?? [])
+  const internal = internalTopicsIn({ topics })
   const topicsMax = broker['chronik.topics.max']
   if (topics.size - internal.length + added.topics > topicsMax) {
     bounds.refused('a topic', 'chronik.topics.max', topicsMax)

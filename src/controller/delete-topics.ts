@@ -14,6 +14,7 @@ import {
 } from './commands.ts'
 import { checkBounds, type DecisionContext } from './create-topics.ts'
 import type { TopicImage } from './metadata-image.ts'
+import { internalTopicSpec } from './internal-topics.ts'
 import { type MetadataRecord, newPartitionRecords } from './metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata-state.ts'
 import { checkAssignments, place } from './placement.ts'
@@ -60,7 +61,7 @@ function deletionError(
   if (topic.isInternal) {
     return failed(
       'INVALID_REQUEST',
-      `Topic '${topic.name}' holds the state of all consumer groups and can't be deleted.`,
+      `Topic '${topic.name}' holds the state of all ${internalTopicSpec(topic.name)?.holds} and can't be deleted.`,
     )
   }
   return undefined
@@ -101,7 +102,7 @@ function decideOne(
   if (topic.isInternal) {
     return failed(
       'INVALID_REQUEST',
-      `Partitions can't be added to '${name}': their number determines the coordinator of each group.`,
+      `Partitions can't be added to '${name}': their number determines which node is the coordinator of each key.`,
     )
   }
   const has = topic.partitions.length

@@ -3,6 +3,7 @@
 
 import type { NodeId } from '../base/brand.ts'
 import { isKnown, LEVEL_FEATURE, type LevelRange, rangeText } from '../base/format-level.ts'
+import { KAFKA_FEATURES } from '../base/kafka-features.ts'
 import type { Decision } from '../replicated/state-machine.ts'
 import { type CommandResult, DONE, failed } from './commands.ts'
 import { levelOf, type MetadataImage } from './metadata-image.ts'
@@ -86,6 +87,11 @@ function refusalOf(
   buildOf: BuildOf,
 ): string | undefined {
   const isUpgrade = upgradeType === UpgradeType.upgrade
+  const derived = KAFKA_FEATURES.find(({ name }) => name === feature)
+  if (derived !== undefined) {
+    if (level === (levelOf(state) >= derived.level ? derived.version : 0)) return undefined
+    return `it follows ${LEVEL_FEATURE}, and is ${derived.version} from feature level ${derived.level} on`
+  }
   if (feature !== LEVEL_FEATURE) {
     if (state.features.get(feature) === level) return undefined
     return `the only feature that can be set is ${LEVEL_FEATURE}`

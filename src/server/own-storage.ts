@@ -4,11 +4,8 @@ import type { NodeId } from '../base/brand.ts'
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import type { LevelRange } from '../base/format-level.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
-import {
-  METADATA_LOG_DIRECTORY,
-  METADATA_LOG_ID,
-  OFFSETS_TOPIC,
-} from '../controller/metadata-image.ts'
+import { internalTopicSpec } from '../controller/internal-topics.ts'
+import { METADATA_LOG_DIRECTORY, METADATA_LOG_ID } from '../controller/metadata-image.ts'
 import type { Env } from '../env/env.ts'
 import { decodeDescriptor } from '../replication/descriptor.ts'
 import { damageRefusal } from '../replication/suspect-replicas.ts'
@@ -43,7 +40,9 @@ export function openStorage(
 function priorityOf(folder: string): LogPriority {
   const directory = folder.slice(0, folder.lastIndexOf('.'))
   if (directory === METADATA_LOG_DIRECTORY) return 'metadata'
-  return directory.slice(0, directory.lastIndexOf('-')) === OFFSETS_TOPIC ? 'offsets' : 'records'
+  // Coordinators may use the disk's reserve: an open transaction that can't end would keep a full disk full.
+  const topic = directory.slice(0, directory.lastIndexOf('-'))
+  return internalTopicSpec(topic) === undefined ? 'records' : 'offsets'
 }
 
 /** Whose data it is, asked before anything is written: data of another node would make two nodes vote as one. */

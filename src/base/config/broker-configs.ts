@@ -23,6 +23,7 @@ import { superusersProblem } from './superusers.ts'
 import { tierCopyingConfigs } from './tier-copying-configs.ts'
 import { tierReadingConfigs } from './tier-reading-configs.ts'
 import { topicConfigs } from './topic-configs.ts'
+import { internalTopicConfigs } from './internal-topic-configs.ts'
 import { transactionConfigs } from './transaction-configs.ts'
 import { consumerGroupConfigs } from './consumer-group-configs.ts'
 import { shareGroupConfigs } from './share-group-configs.ts'
@@ -355,6 +356,7 @@ export const brokerConfigs = {
   ...objectStoreConfigs,
   ...tierCopyingConfigs,
   ...tierReadingConfigs,
+  ...internalTopicConfigs,
   ...transactionConfigs,
   ...consumerGroupConfigs,
   ...shareGroupConfigs,

@@ -1,6 +1,7 @@
 // ApiVersions: which APIs and versions this node serves (KIP-35, KIP-511, KIP-584).
 
 import { LEVEL_FEATURE } from '../../base/format-level.ts'
+import { kafkaFeaturesAt } from '../../base/kafka-features.ts'
 import { levelOf } from '../../controller/metadata-image.ts'
 import { API_VERSIONS_KEY } from '../../protocol/api-keys.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -19,13 +20,15 @@ export interface AdvertisedApi {
   readonly maxVersion: number
 }
 
+/** Clients of earlier versions fail on a supported feature whose minimum is 0. */
+const FEATURE_MIN_ZERO_SINCE = 4
 const SOFTWARE_PATTERN = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
 
 export class ApiVersionsHandler implements ApiHandler<Request, Response> {
   readonly notes =
-    'The only feature that ApiVersions reports is `chronik.version`: the response has the active feature level and the ' +
-    'levels that the node supports. An unsupported request version gets a version 0 response with UNSUPPORTED_VERSION ' +
-    '(35). The client software name is validated.'
+    'ApiVersions reports the active feature level and the levels that the node supports as `chronik.version`. ' +
+    "Kafka's `transaction.version`, `group.version` and `share.version` follow from that level. An unsupported request " +
+    'version gets a version 0 response with UNSUPPORTED_VERSION (35). The client software name is validated.'
   readonly #services: Pick<Services, 'controller'>
   /** Called at the first request: the table that lists this handler is complete by then. */
   readonly #advertised: () => readonly AdvertisedApi[]
@@ -52,22 +55,31 @@ export class ApiVersionsHandler implements ApiHandler<Request, Response> {
       }
     }
     const { image, knownLevels } = this.#services.controller
-    const { features, offset } = image
-    const others = [...features].filter(([name, level]) => level > 0 && name !== LEVEL_FEATURE)
-    const finalized = [[LEVEL_FEATURE, levelOf(image)] as const, ...others]
+    const level = levelOf(image)
+    const stored = [...image.features]
+      .filter(([name, version]) => version > 0 && name !== LEVEL_FEATURE)
+      .map(([name, version]) => ({ name, version }))
+    const finalized = [
+      { name: LEVEL_FEATURE, version: level },
+      ...stored,
+      ...kafkaFeaturesAt(level),
+    ]
+    const supported =
+      context.version >= FEATURE_MIN_ZERO_SINCE ? kafkaFeaturesAt(knownLevels.max) : []
     return {
       errorCode: ErrorCode.NONE,
       apiKeys: this.#advertised(),
       throttleTimeMs: 0,
       supportedFeatures: [
         { name: LEVEL_FEATURE, minVersion: knownLevels.min, maxVersion: knownLevels.max },
-        ...others.map(([name, level]) => ({ name, minVersion: 1, maxVersion: level })),
+        ...stored.map(({ name, version }) => ({ name, minVersion: 1, maxVersion: version })),
+        ...supported.map(({ name, version }) => ({ name, minVersion: 0, maxVersion: version })),
       ],
-      finalizedFeaturesEpoch: offset,
-      finalizedFeatures: finalized.map(([name, level]) => ({
+      finalizedFeaturesEpoch: image.offset,
+      finalizedFeatures: finalized.map(({ name, version }) => ({
         name,
-        minVersionLevel: level,
-        maxVersionLevel: level,
+        minVersionLevel: version,
+        maxVersionLevel: version,
       })),
     }
   }

@@ -7,7 +7,7 @@ import {
   growTopic,
 } from '../../../client/admin-topics.ts'
 import { keyOf } from '../../../client/partition-offsets.ts'
-import { INTERNAL_TOPICS } from '../../../controller/metadata-image.ts'
+import { internalTopicSpec } from '../../../controller/internal-topics.ts'
 import { Turns } from '../../../env/turns.ts'
 import type { PartitionView, TierView } from '../../cluster-admin.ts'
 import { AclOperation, AclResource, CLUSTER_NAME } from '../../../security/rights.ts'
@@ -53,7 +53,7 @@ export const topicHandlers: Handlers<typeof topicOperations> = {
     if (!may(create, AclResource.cluster, CLUSTER_NAME) && !may(create, AclResource.topic, name)) {
       throw notAllowed(create, AclResource.topic, name)
     }
-    if (INTERNAL_TOPICS.includes(name)) {
+    if (internalTopicSpec(name) !== undefined) {
       const message = `${name} is an internal topic; the cluster creates it with the right configs when it is needed`
       throw new ApiError('INVALID_TOPIC_EXCEPTION', message)
     }
@@ -128,7 +128,7 @@ async function untilLed({ admin, kafka }: Here, name: string): Promise<void> {
 }
 
 function* ownTopics(names: Iterable<string>): Iterable<string> {
-  for (const name of names) if (!INTERNAL_TOPICS.includes(name)) yield name
+  for (const name of names) if (internalTopicSpec(name) === undefined) yield name
 }
 
 /** Of the topics those that the caller may know. */

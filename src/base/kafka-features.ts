@@ -1,0 +1,22 @@
+// Kafka's own features (KIP-584), which clients and tools look for. They are derived from the feature level and never stored: older
+// builds advertise every stored feature as supported, and a Java producer would switch protocols on their word.
+
+import { Level } from './format-level.ts'
+
+export interface KafkaFeature {
+  readonly name: string
+  /** The feature's version from `level` on; it is 0 before. */
+  readonly version: number
+  readonly level: number
+}
+
+export const KAFKA_FEATURES: readonly KafkaFeature[] = [
+  { name: 'transaction.version', version: 2, level: Level.TRANSACTIONS },
+  { name: 'group.version', version: 1, level: Level.CONSUMER_GROUPS },
+  { name: 'share.version', version: 2, level: Level.SHARE_GROUPS },
+]
+
+/** Those that are on at the level. */
+export function kafkaFeaturesAt(level: number): readonly KafkaFeature[] {
+  return KAFKA_FEATURES.filter((feature) => feature.level <= level)
+}

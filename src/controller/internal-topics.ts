@@ -1,0 +1,104 @@
+// The table of internal topics, in which coordinators keep their state: from which feature level each exists, and how it is created.
+
+import type { BrokerConfigs } from '../base/config/broker-configs.ts'
+import { Level } from '../base/format-level.ts'
+import {
+  type MetadataImage,
+  OFFSETS_TOPIC,
+  type TopicImage,
+  TRANSACTIONS_TOPIC,
+} from './metadata-image.ts'
+
+export const SHARE_STATE_TOPIC = '__share_group_state'
+
+export interface InternalTopicSpec {
+  readonly level: number
+  /** Completes "holds the state of all". */
+  readonly holds: string
+  /** Configs that can have no other value, because the coordinator would lose state. */
+  readonly fixed: ReadonlyMap<string, string>
+  readonly layout: (broker: BrokerConfigs) => {
+    readonly partitions: number
+    /** -1: derived from the size of the cluster. */
+    readonly replicationFactor: number
+    readonly segmentBytes: number
+  }
+}
+
+const COMPACTED: ReadonlyMap<string, string> = new Map([['cleanup.policy', 'compact']])
+
+const SPECS: ReadonlyMap<string, InternalTopicSpec> = new Map<string, InternalTopicSpec>([
+  [
+    OFFSETS_TOPIC,
+    {
+      level: Level.FIRST,
+      holds: 'consumer groups',
+      fixed: COMPACTED,
+      layout: (broker) => ({
+        partitions: broker['offsets.topic.num.partitions'],
+        replicationFactor: broker['offsets.topic.replication.factor'],
+        segmentBytes: 100 * 1024 * 1024,
+      }),
+    },
+  ],
+  [
+    TRANSACTIONS_TOPIC,
+    {
+      level: Level.TRANSACTIONS,
+      holds: 'transactions',
+      fixed: COMPACTED,
+      layout: (broker) => ({
+        partitions: broker['transaction.state.log.num.partitions'],
+        replicationFactor: broker['transaction.state.log.replication.factor'],
+        segmentBytes: broker['transaction.state.log.segment.bytes'],
+      }),
+    },
+  ],
+  [
+    SHARE_STATE_TOPIC,
+    {
+      level: Level.SHARE_GROUPS,
+      holds: 'share groups',
+      // Snapshots and deltas share a key, so compaction would lose state. The share coordinator advances the log start offset itself.
+      fixed: new Map([
+        ['cleanup.policy', 'delete'],
+        ['retention.ms', '-1'],
+        ['retention.bytes', '-1'],
+      ]),
+      layout: (broker) => ({
+        partitions: broker['share.coordinator.state.topic.num.partitions'],
+        replicationFactor: broker['share.coordinator.state.topic.replication.factor'],
+        segmentBytes: broker['share.coordinator.state.topic.segment.bytes'],
+      }),
+    },
+  ],
+])
+
+/** Undefined unless the name is reserved for an internal topic. */
+export function internalTopicSpec(name: string): InternalTopicSpec | undefined {
+  return SPECS.get(name)
+}
+
+/** Undefined also where a user created a topic of that name before it was reserved. Such a topic stays the user's. */
+export function internalTopic(
+  image: Pick<MetadataImage, 'topics'>,
+  name: string,
+): TopicImage | undefined {
+  const topic = image.topics.get(name)
+  return topic?.isInternal === true ? topic : undefined
+}
+
+export function internalTopicsIn(image: Pick<MetadataImage, 'topics'>): TopicImage[] {
+  return [...SPECS.keys()].flatMap((name) => internalTopic(image, name) ?? [])
+}
+
+/** Why a config of the topic can't be changed; undefined: it can. */
+export function fixedConfigProblem(
+  topic: Pick<TopicImage, 'name' | 'isInternal'>,
+  config: string,
+): string | undefined {
+  const spec = topic.isInternal ? SPECS.get(topic.name) : undefined
+  if (spec?.fixed.has(config) !== true) return undefined
+  const keeps = spec.fixed === COMPACTED ? 'the last value of every key' : 'all of its records'
+  return `Topic ${topic.name} must keep ${keeps}, so its ${config} can't be changed`
+}
