@@ -126,7 +126,8 @@ class World {
     const copying = new Copying({
       ...{ env, clusterId: 'cluster', store, lists, limits: LIMITS, metrics: new Metrics() },
       register: { stateOf, change },
-      partitions: () => here({ topic: 'payments', log: replica, copies: true }),
+      partitions: () =>
+        here({ topic: 'payments', log: replica, transactions: replica, copies: true }),
       bytesPerSecond: () => 1e6,
       isBusy: () => false,
     })

@@ -21,6 +21,7 @@ const VALUE = 'v'.repeat(BATCH_BYTES)
 
 class Bucket implements OlderRecords {
   state: TierState | undefined
+  abortedIn = () => Promise.resolve([])
   verifiedUpTo: OlderRecords['verifiedUpTo'] = (_from, to) => Promise.resolve(to)
   read = () => Promise.reject(new Error('nobody reads here'))
   seekTimestamp = () => Promise.reject(new Error('nobody reads here'))

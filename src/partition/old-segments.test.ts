@@ -21,6 +21,7 @@ class Bucket implements OlderRecords {
   isDown = false
   /** Called while it is asked. */
   meanwhile = (): void => {}
+  abortedIn = () => Promise.resolve([])
   verifiedUpTo: OlderRecords['verifiedUpTo'] = (_from, to) => Promise.resolve(to)
 
   keep(segments: readonly SegmentInfo[], end = 1): void {

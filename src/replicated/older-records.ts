@@ -4,12 +4,21 @@ import type { Offset } from '../base/brand.ts'
 import type { TierState } from '../base/tier-state.ts'
 import type { ReadRequest, SegmentInfo, StoredBytes } from '../storage/store.ts'
 
+/** An aborted transaction, from its first batch to its marker. */
+export interface AbortedRange {
+  readonly producerId: number
+  readonly firstOffset: Offset
+  /** The offset of the marker. */
+  readonly lastOffset: Offset
+}
+
 export interface OlderRecords {
   /** Undefined: nothing of this log is elsewhere. */
   readonly state: TierState | undefined
   /**
-   * Reads from this node's object store now, to prove that it has the records from `from` up to `to`. Returns how far it has them without a
-   * gap: `from` where the store is unavailable, lacks the first object, or is fenced. Rejects only for a bug.
+   * Reads from this node's object store now, to prove that it has the records from `from` up to `to` and their aborted transactions.
+   * Returns how far it has them without a gap: `from` where the store is unavailable, lacks the first object, or is fenced.
+   * Rejects only for a bug.
    */
   verifiedUpTo(from: Offset, to: Offset): Promise<Offset>
   /**
@@ -17,6 +26,11 @@ export interface OlderRecords {
    * Fails with StoreError `offset-out-of-range` where the bucket has none of it, and with ObjectStoreError.
    */
   read(request: ReadRequest): Promise<StoredBytes>
+  /**
+   * The aborted transactions that overlap the offsets from `from` up to, but excluding, `to`, in the order of their markers. Fails with
+   * StoreError `not-local` unless the bucket has the whole range, and with ObjectStoreError.
+   */
+  abortedIn(from: Offset, to: Offset): Promise<readonly AbortedRange[]>
   /** As StoredLog.seekTimestamp, among what is in the bucket. */
   seekTimestamp(timestampMs: number, below: Offset): Promise<Offset | undefined>
   /** The oldest segments in the bucket, as many as `wanted` takes before it says no. */

@@ -212,6 +212,12 @@ function leaseMetadata(controller: MetadataView): LeaseMetadata {
 function* copied(partitions: Broker['partitions'], tiers: MetadataTiers) {
   for (const { topic, log, isTiered, config } of partitions.all()) {
     if (!isTiered && tiers.stateOf(log.id) === undefined) continue
-    yield { topic, log, copies: isTiered && !config['remote.log.copy.disable'] }
+    const transactions = {
+      get lastStableOffset() {
+        return log.highWatermark
+      },
+      abortedIn: () => [],
+    }
+    yield { topic, log, transactions, copies: isTiered && !config['remote.log.copy.disable'] }
   }
 }

@@ -16,7 +16,7 @@ import { HeldStart } from './held-start.ts'
 import type { Manifest, TieredSegment } from './manifest.ts'
 import { NewObjectNames, tieredPartitionOf } from './object-names.ts'
 import { LogChanged } from './segment-body.ts'
-import { type CopiedPart, SegmentUpload } from './segment-upload.ts'
+import { type CopiedPart, type LogTransactions, SegmentUpload } from './segment-upload.ts'
 import {
   emptyTier,
   objectsOfSegment,
@@ -59,6 +59,7 @@ export interface TierWriterOptions {
   readonly clusterId: string
   readonly topic: string
   readonly log: CopiedLog
+  readonly transactions: LogTransactions
   readonly epoch: LeaderEpoch
   readonly store: Pick<ObjectStore, 'list' | 'put'>
   readonly lists: TierLists
@@ -81,7 +82,7 @@ export class TierWriter {
   #copied: readonly TieredSegment[] = []
   /** Where readers of the first of them may begin. */
   #copiedFrom = asOffset(0)
-  /** There was no segment to copy when so much was committed. A log may close one without an append, when it writes it to its file. */
+  /** There was no segment to copy at this last stable offset. A log may close one without an append, when it writes it to its file. */
   #resting = NOT_RESTING
   #isOver = false
 
@@ -95,6 +96,7 @@ export class TierWriter {
     this.#manifests = new TierManifests({ ...options, limits: this.#limits, names, check })
     this.#upload = new SegmentUpload({
       log,
+      transactions: options.transactions,
       store,
       names,
       pace: async (bytes) => {
@@ -133,15 +135,16 @@ export class TierWriter {
   /** Of ten thousand partitions most rest: their segments are looked at only now and then. */
   #hasNext(): boolean {
     const { clock } = this.#options.env
-    const { highWatermark } = this.#options.log
+    const stable = this.#options.transactions.lastStableOffset
+    if (stable === undefined) return false
     const { upTo, untilMs } = this.#resting
-    if (highWatermark === upTo && clock.monotonicMs() < untilMs) return false
+    if (stable === upTo && clock.monotonicMs() < untilMs) return false
     if (this.#next() !== undefined) return true
     // A segment may be rolled by time, without a record. The longer the partition has been quiet, the less often that is looked for.
     const nowMs = clock.monotonicMs()
-    const sinceMs = highWatermark === upTo ? this.#resting.sinceMs : nowMs
+    const sinceMs = stable === upTo ? this.#resting.sinceMs : nowMs
     const restMs = Math.min((nowMs - sinceMs) / 2, this.#options.times.restMs)
-    this.#resting = { upTo: highWatermark, sinceMs, untilMs: nowMs + restMs }
+    this.#resting = { upTo: stable, sinceMs, untilMs: nowMs + restMs }
     return false
   }
 
@@ -288,22 +291,25 @@ export class TierWriter {
     }
   }
 
-  /** What of this replica's segments comes next, where it is sealed and committed. */
+  /** What of this replica's segments comes next, where it is sealed and ends at or below the last stable offset. */
   #next(): CopiedPart | undefined {
-    const { log } = this.#options
-    const { logStart, highWatermark } = log
+    const { log, transactions } = this.#options
+    const { logStart } = log
+    const stable = transactions.lastStableOffset
+    if (stable === undefined) return undefined
+    assert(stable <= log.highWatermark, 'the last stable offset is above the high watermark')
     const { tier } = this.#manifests
     const begin = Math.max(logStart, log.localStart)
     const isFirst = this.#copied.length === 0 && (tier === undefined || tier.segments === 0)
     const end = this.#copied.at(-1)?.to ?? tier?.end.offset ?? 0
     const from = asOffset(isFirst ? Math.max(begin, end) : end)
     // Everything that is in the bucket is below the log start, and has to go first.
-    if (from < logStart || from >= highWatermark) return undefined
+    if (from < logStart || from >= stable) return undefined
     const of = log
       .segments()
       .slice(0, -1)
       .find(({ endOffset }) => endOffset > from)
-    return of === undefined || of.endOffset > highWatermark ? undefined : { from, of, isFirst }
+    return of === undefined || of.endOffset > stable ? undefined : { from, of, isFirst }
   }
 
   #dropCopied(): void {

@@ -79,7 +79,8 @@ class CopyingNode {
   }
 
   *#partitions(): Iterable<CopiedPartition> {
-    for (const { leader } of this.groups) yield { topic: 't', log: leader, copies: this.copies }
+    for (const { leader } of this.groups)
+      yield { topic: 't', log: leader, transactions: leader, copies: this.copies }
   }
 }
 
@@ -96,6 +97,26 @@ test('large segments cost a few requests each, small ones hardly more than their
     assert.ok(calls.length / node.copied() < most, `${calls.length} for ${node.copied()}`)
     await node.copying.close()
   }
+})
+
+test('uploads stop at the last stable offset, and list every aborted transaction that overlaps a segment', async () => {
+  const node = new CopyingNode()
+  const { leader } = node.groups[0]!
+  const copiedAfter = async (firstUnstableOffset: number | 'loading'): Promise<number> => {
+    leader.firstUnstableOffset = firstUnstableOffset
+    await node.time.advance(10_000)
+    return node.copied()
+  }
+  node.fill(5)
+  assert.equal(await copiedAfter('loading'), 0)
+  assert.equal(await copiedAfter(2), 2)
+  leader.aborted = [{ producerId: 7, firstOffset: asOffset(2), lastOffset: asOffset(3) }]
+  assert.equal(await copiedAfter(Infinity), 5)
+  const { manifest } = node.register.inForce(leader.id)!
+  const { segments } = decodeManifest(node.store.objects.get(manifest)!, manifest)
+  const counts = segments.map(({ aborted }) => aborted?.transactions)
+  assert.deepEqual(counts, [undefined, undefined, 1, 1, undefined])
+  await node.copying.close()
 })
 
 test('it keeps to its budget, whatever the number of partitions', async () => {

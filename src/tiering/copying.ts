@@ -13,6 +13,7 @@ import { CopyPace } from './copy-pace.ts'
 import { type CopiedLog, CopyingOver, TierWriter, type TierWriterOptions } from './copy-tier.ts'
 import { Disposal } from './disposal.ts'
 import { LogChanged } from './segment-body.ts'
+import type { LogTransactions } from './segment-upload.ts'
 import { pauseMs, StoreOutage } from './store-outage.ts'
 import type { TierLimits } from './tier-limits.ts'
 import { TIER_PACE, type TierPace } from './tier-pace.ts'
@@ -31,6 +32,7 @@ const CLOSE_MS = 2000
 export interface CopiedPartition {
   readonly topic: string
   readonly log: CopiedLog
+  readonly transactions: LogTransactions
   /** Unless remote.log.copy.disable: then what is in the bucket is only kept up to date. */
   readonly copies: boolean
 }
@@ -174,10 +176,10 @@ export class Copying {
     this.#queueIfDue(led)
   }
 
-  #writerOptions({ log, topic }: CopiedPartition): TierWriterOptions {
+  #writerOptions({ log, topic, transactions }: CopiedPartition): TierWriterOptions {
     const { env, clusterId, store, lists, register, limits } = this.#options
     return {
-      ...{ env, clusterId, store, lists, register, log, topic },
+      ...{ env, clusterId, store, lists, register, log, topic, transactions },
       epoch: log.role.epoch,
       disposal: this.#disposal,
       times: this.#pace,

@@ -57,6 +57,14 @@ test('so does a page', () => {
   assert.deepEqual(decodePage(first, NAME), PAGE)
 })
 
+test('so does a segment with aborted transactions', () => {
+  const aborted = { transactions: 2, extrasBytes: 345 }
+  const manifest = tieredManifest([{ ...PAGE[0]!, aborted }, PAGE[1]!])
+  assert.deepEqual(decodeManifest(encodeManifest(manifest), NAME), manifest)
+  const first = fixture('manifest-v1-aborted.json', () => encodeManifest(manifest))
+  assert.deepEqual(decodeManifest(first, NAME), manifest)
+})
+
 test('it is text with a line for each segment, which other programs can read', () => {
   const text = new TextDecoder().decode(encodeManifest(MANIFEST))
   const { topic, segments } = JSON.parse(text) as { topic: string; segments: { records: string }[] }

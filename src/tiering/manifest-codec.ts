@@ -128,6 +128,12 @@ const readSegment = (folder: string, fields: JsonFields): TieredSegment => ({
   firstTimestampMs: fields.whole('firstTimestampMs', -1),
   records: objectName(folder, fields.text('records')),
   extras: objectName(folder, fields.text('extras')),
+  ...(fields.has('aborted') ? { aborted: readAborted(fields.object('aborted')) } : {}),
+})
+
+const readAborted = (fields: JsonFields): NonNullable<TieredSegment['aborted']> => ({
+  transactions: fields.whole('transactions', 1),
+  extrasBytes: fields.whole('extrasBytes', 1),
 })
 
 const shown = (folder: string, segment: TieredSegment): TieredSegment => ({
@@ -138,6 +144,7 @@ const shown = (folder: string, segment: TieredSegment): TieredSegment => ({
   firstTimestampMs: segment.firstTimestampMs,
   records: fileName(folder, segment.records),
   extras: fileName(folder, segment.extras),
+  ...(segment.aborted === undefined ? {} : { aborted: segment.aborted }),
 })
 
 /** A manifest leads to nothing outside its folder: what it calls garbage is deleted. */

@@ -55,4 +55,10 @@ export interface TieredSegment {
   readonly records: string
   /** An object that holds its indexes and whatever else belongs to it, each part with its name (`segment-extras.ts`). */
   readonly extras: string
+  /** Absent where no aborted transaction overlaps it. Otherwise `extras` lists them, and the records are unusable without it. */
+  readonly aborted?: {
+    readonly transactions: number
+    /** The size of the whole `extras` object. */
+    readonly extrasBytes: number
+  }
 }

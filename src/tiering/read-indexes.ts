@@ -1,11 +1,13 @@
-// Where in a segment of the bucket an offset or a time is: the indexes that were fetched with its extras, for all partitions of a node.
+// The offset, time and transaction indexes of tiered segments, fetched with their extras and cached for all partitions of a node.
 
 import type { Offset } from '../base/brand.ts'
 import { int32At, int64At } from '../records/batch-header.ts'
+import type { AbortedRange } from '../replicated/older-records.ts'
 import { OFFSET_ENTRY_BYTES, type ScanStart, TIME_ENTRY_BYTES } from '../storage/segment-index.ts'
+import { abortedBetween } from './aborted-index.ts'
 import type { TieredSegment } from './manifest.ts'
 import type { ObjectCache } from './object-cache.ts'
-import { decodeExtras, type SegmentExtras } from './segment-extras.ts'
+import { decodeExtrasOf, type SegmentExtras } from './segment-extras.ts'
 
 /** Of all indexes together. */
 const INDEX_BYTES_MAX = 16 * 1024 * 1024
@@ -24,16 +26,22 @@ export class TieredIndex {
   readonly #base: Offset
   readonly #offsets: Uint8Array
   readonly #times: Uint8Array
+  readonly #aborted: Uint8Array
 
-  constructor(base: Offset, extras: Pick<SegmentExtras, 'offsetIndex' | 'timeIndex'>) {
+  constructor(base: Offset, extras: Omit<SegmentExtras, 'producers'>) {
     this.#base = base
     // Of their own: the producers' state that came with them is not kept.
     this.#offsets = Uint8Array.from(extras.offsetIndex)
     this.#times = Uint8Array.from(extras.timeIndex)
+    this.#aborted = Uint8Array.from(extras.abortedIndex)
   }
 
   get bytes(): number {
-    return this.#offsets.length + this.#times.length
+    return this.#offsets.length + this.#times.length + this.#aborted.length
+  }
+
+  abortedIn(from: Offset, to: Offset): readonly AbortedRange[] {
+    return abortedBetween(this.#aborted, from, to)
   }
 
   /** Where to scan from for the batch that holds `offset`. */
@@ -116,8 +124,9 @@ export class TieredIndexes {
     if (kept !== undefined) this.#forget(extras, kept)
   }
 
-  async #load({ extras, from }: TieredSegment, caller: string): Promise<TieredIndex> {
-    return new TieredIndex(from, decodeExtras(await this.#cache.fetch(extras, caller), extras))
+  async #load(segment: TieredSegment, caller: string): Promise<TieredIndex> {
+    const bytes = await this.#cache.fetch(segment.extras, caller)
+    return new TieredIndex(segment.from, decodeExtrasOf(segment, bytes))
   }
 
   #makeRoom(): void {

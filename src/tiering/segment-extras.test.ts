@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
+import { abortedBetween, encodeAbortedIndex } from './aborted-index.ts'
 import { decodeExtras, encodeExtras } from './segment-extras.ts'
 
 const EXTRAS = {
@@ -15,13 +16,20 @@ const EXTRAS = {
     at: { epoch: asLeaderEpoch(2), offset: asOffset(90) },
     bytes: Uint8Array.of(1, 10, 2, 10, 3),
   },
+  abortedIndex: new Uint8Array(0),
 }
 const FIXTURE = join(import.meta.dirname, 'fixtures', 'segment-v1.extras')
 
-const plain = ({ offsetIndex, timeIndex, producers }: ReturnType<typeof decodeExtras>) => ({
+const plain = ({
+  offsetIndex,
+  timeIndex,
+  producers,
+  abortedIndex,
+}: ReturnType<typeof decodeExtras>) => ({
   offsetIndex: Uint8Array.from(offsetIndex),
   timeIndex: Uint8Array.from(timeIndex),
   producers: producers && { at: producers.at, bytes: Uint8Array.from(producers.bytes) },
+  abortedIndex: Uint8Array.from(abortedIndex),
 })
 
 test('the parts of a segment come back as they were written, from the first version on', () => {
@@ -34,12 +42,26 @@ test('the parts of a segment come back as they were written, from the first vers
   assert.deepEqual(plain(decodeExtras(readFileSync(FIXTURE), 'x')), EXTRAS)
 })
 
+test('aborted transactions come back as they were first written', () => {
+  const aborted = [
+    { producerId: 2 ** 52 + 5, firstOffset: asOffset(82), lastOffset: asOffset(85) },
+    { producerId: 9, firstOffset: asOffset(40), lastOffset: asOffset(120) },
+  ]
+  const encoded = encodeExtras({ ...EXTRAS, abortedIndex: encodeAbortedIndex(aborted) })
+  const path = join(import.meta.dirname, 'fixtures', 'segment-v1-aborted.extras')
+  if (!existsSync(path) && process.env['CHRONIK_WRITE_FIXTURE'] !== undefined) {
+    writeFileSync(path, encoded)
+  }
+  for (const bytes of [encoded, readFileSync(path)]) {
+    const { abortedIndex } = decodeExtras(bytes, 'x')
+    assert.deepEqual(abortedBetween(abortedIndex, asOffset(80), asOffset(90)), aborted)
+    assert.deepEqual(abortedBetween(abortedIndex, asOffset(80), asOffset(82)), aborted.slice(1))
+  }
+})
+
 test('a part that this build does not know is passed over', () => {
   const [head = '', ...rest] = Buffer.from(encodeExtras(EXTRAS)).toString('latin1').split('\n')
-  const more = head.replace(
-    '"parts":[',
-    '"parts":[{"name":"txnindex","bytes":0,"crc32c":"00000000"},',
-  )
+  const more = head.replace('"parts":[', '"parts":[{"name":"later","bytes":0,"crc32c":"00000000"},')
   const bytes = Buffer.from([more, ...rest].join('\n'), 'latin1')
   assert.deepEqual(plain(decodeExtras(bytes, 'x')), EXTRAS)
 })

@@ -4,9 +4,12 @@
 
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
+import { ObjectStoreError } from '../objects/object-store.ts'
 import type { Snapshot } from '../storage/store.ts'
+import { ABORTED_ENTRY_BYTES } from './aborted-index.ts'
 import { FieldError, type JsonFields } from './json-fields.ts'
 import { crc32cHex, type ObjectFormat, readJsonObject } from './json-objects.ts'
+import type { TieredSegment } from './manifest.ts'
 
 const EXTRAS: ObjectFormat = { format: 'chronik-segment-extras', version: 1 }
 const LINE_END = 10
@@ -18,12 +21,15 @@ export interface SegmentExtras {
   readonly timeIndex: Uint8Array
   /** What was known of the partition's producers, as of a position in this segment or at its end. */
   readonly producers: Snapshot | undefined
+  /** See `aborted-index.ts`. Empty where no aborted transaction overlaps the segment, as always below feature level 8. */
+  readonly abortedIndex: Uint8Array
 }
 
 /** Readers fetch some MB at once: a closer index would only be more to fetch. */
 export const INDEX_INTERVAL_BYTES = 64 * 1024
 
-export function encodeExtras({ offsetIndex, timeIndex, producers }: SegmentExtras): Uint8Array {
+export function encodeExtras(extras: SegmentExtras): Uint8Array {
+  const { offsetIndex, timeIndex, producers, abortedIndex } = extras
   const parts: { readonly name: string; readonly at?: Position; readonly content: Uint8Array }[] = [
     { name: 'index', content: offsetIndex },
     { name: 'timeindex', content: timeIndex },
@@ -31,6 +37,7 @@ export function encodeExtras({ offsetIndex, timeIndex, producers }: SegmentExtra
   if (producers !== undefined) {
     parts.push({ name: 'producers', at: producers.at, content: producers.bytes })
   }
+  if (abortedIndex.length > 0) parts.push({ name: 'txnindex', content: abortedIndex })
   const said = parts.map(({ name, at, content }) => ({
     name,
     ...at,
@@ -52,8 +59,21 @@ export function decodeExtras(bytes: Uint8Array, name: string): SegmentExtras {
     if (offsetIndex === undefined || timeIndex === undefined) {
       throw new FieldError('it has no index')
     }
-    return { offsetIndex, timeIndex, producers: producersOf(parts.get('producers')) }
+    const abortedIndex = parts.get('txnindex')?.content ?? new Uint8Array(0)
+    return { offsetIndex, timeIndex, producers: producersOf(parts.get('producers')), abortedIndex }
   })
+}
+
+/** As `decodeExtras`, and fails with `corrupt` unless the object lists as many aborted transactions as the manifest says. */
+export function decodeExtrasOf(segment: TieredSegment, bytes: Uint8Array): SegmentExtras {
+  const extras = decodeExtras(bytes, segment.extras)
+  const listed = extras.abortedIndex.length / ABORTED_ENTRY_BYTES
+  const expected = segment.aborted?.transactions ?? 0
+  if (listed === expected) return extras
+  throw new ObjectStoreError(
+    'corrupt',
+    `${segment.extras} lists ${listed} aborted transactions, but its manifest says ${expected}`,
+  )
 }
 
 interface Part {

@@ -4,12 +4,14 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import type { ObjectBody } from '../objects/object-store.ts'
+import type { AbortedRange } from '../replicated/older-records.ts'
 import { dumpOffsetIndex, dumpSegment, dumpTimeIndex } from '../storage/dump.ts'
 import type { SegmentInfo, StoredLog } from '../storage/store.ts'
 import { append, create, World } from '../storage/testing/world.ts'
+import { abortedBetween } from './aborted-index.ts'
 import { NewObjectNames } from './object-names.ts'
 import { LogChanged } from './segment-body.ts'
-import { decodeExtras } from './segment-extras.ts'
+import { decodeExtras, decodeExtrasOf } from './segment-extras.ts'
 import { SegmentUpload } from './segment-upload.ts'
 import { TIERED_PARTITION } from './testing/manifests.ts'
 import { MemoryObjects } from './testing/memory-objects.ts'
@@ -17,7 +19,7 @@ import { MemoryObjects } from './testing/memory-objects.ts'
 const LARGE_LOG = { segmentBytes: 500_000, segmentMs: 1e9, indexIntervalBytes: 4096 }
 const PAYLOAD = 20_000
 
-async function filled() {
+async function filled(aborted: readonly AbortedRange[] = []) {
   const world = new World()
   const storage = await world.open({ dirtyBytesMax: 1 << 20, queuedBytesMax: 1 << 24 })
   const log = create(storage, 'a', LARGE_LOG)
@@ -27,8 +29,15 @@ async function filled() {
   const store = new MemoryObjects()
   const failed: string[] = []
   const paced = { bytes: 0 }
+  const transactions = {
+    lastStableOffset: asOffset(Infinity),
+    abortedIn: (from: number, to: number) =>
+      aborted.filter((one) => one.lastOffset >= from && one.firstOffset < to),
+  }
   const upload = new SegmentUpload({
     log,
+    transactions,
+    abortMarkersMax: 2,
     store,
     names: new NewObjectNames(TIERED_PARTITION, asLeaderEpoch(1), world.env.random),
     pace: async (bytes) => void (paced.bytes += bytes),
@@ -36,7 +45,7 @@ async function filled() {
   })
   const run = (of: SegmentInfo, from = of.baseOffset, isFirst = false) =>
     world.do(upload.run({ from, of, isFirst }))
-  return { world, log, store, failed, paced, run }
+  return { world, log, store, failed, paced, run, transactions }
 }
 
 const bytesOf = (world: World, log: StoredLog, of: Pick<SegmentInfo, 'baseOffset' | 'endOffset'>) =>
@@ -83,6 +92,34 @@ test('it begins where the last one ended, also inside a segment of this replica'
   const expected = await bytesOf(world, log, { baseOffset: from, endOffset: second!.endOffset })
   assert.ok(expected.equals(store.objects.get(copied.records)!))
   assert.deepEqual([copied.from, copied.to], [from, second!.endOffset])
+})
+
+test('a segment with too many abort markers is uploaded in parts, each with its own list', async () => {
+  const aborted = [
+    [1, 2],
+    [4, 6],
+    [7, 8],
+    [3, 500],
+  ].map(([first, last], producerId) => ({
+    ...{ producerId, firstOffset: asOffset(first!), lastOffset: asOffset(last!) },
+  }))
+  const { world, log, store, run, transactions } = await filled(aborted)
+  const [first] = log.segments()
+  const head = await run(first!)
+  const rest = await run(first!, head.to)
+  assert.deepEqual([head.to, rest.to], [7, first!.endOffset])
+  const records = Buffer.concat([head, rest].map((one) => store.objects.get(one.records)!))
+  assert.ok(records.equals(await bytesOf(world, log, first!)))
+  const producers = [head, rest].map((one) => {
+    const { abortedIndex } = decodeExtrasOf(one, store.objects.get(one.extras)!)
+    return abortedBetween(abortedIndex, asOffset(0), one.to).map(({ producerId }) => producerId)
+  })
+  assert.deepEqual(producers, [
+    [0, 1, 3],
+    [2, 3],
+  ])
+  transactions.lastStableOffset = asOffset(first!.endOffset - 1)
+  await assert.rejects(run(first!), /the last stable offset is below/)
 })
 
 test('parts that are read again, to be sent once more, are the same and cost nothing of the budget', async () => {

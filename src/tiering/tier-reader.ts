@@ -9,7 +9,7 @@ import type { TierState } from '../base/tier-state.ts'
 import type { QuietLog } from '../env/quiet-log.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import { batchesIn, lastOffsetAt, leaderEpochAt } from '../records/batch-header.ts'
-import type { OlderRecords } from '../replicated/older-records.ts'
+import type { AbortedRange, OlderRecords } from '../replicated/older-records.ts'
 import { scanBatches } from '../storage/batch-scan.ts'
 import { readBatches } from '../storage/read-batches.ts'
 import type { MemoryPool } from '../storage/memory-pool.ts'
@@ -96,6 +96,18 @@ export class TierReader implements OlderRecords {
 
   read(request: ReadRequest): Promise<StoredBytes> {
     return this.#trying((state, reading) => this.#read(state, request, reading))
+  }
+
+  async abortedIn(from: Offset, to: Offset): Promise<readonly AbortedRange[]> {
+    if (from >= to) return []
+    const aborted =
+      this.state === undefined
+        ? undefined
+        : await this.#trying((state, reading) => this.#abortedIn(state, { from, to }, reading))
+    if (aborted !== undefined) return aborted
+    // Not `offset-out-of-range`, which makes consumers reset their position.
+    const message = `${this.#log.id} does not have offsets ${from} to ${to - 1} in the object store`
+    throw new StoreError('not-local', message)
   }
 
   seekTimestamp(timestampMs: number, below: Offset): Promise<Offset | undefined> {
@@ -209,6 +221,31 @@ export class TierReader implements OlderRecords {
       }
       throw error
     }
+  }
+
+  /** Undefined: the manifest does not list the whole range, so an empty list would expose aborted records. */
+  async #abortedIn(
+    state: TierState,
+    { from, to }: { readonly from: Offset; readonly to: Offset },
+    reading: Reading,
+  ): Promise<readonly AbortedRange[] | undefined> {
+    // By marker: a transaction is listed with every segment that it overlaps.
+    const found = new Map<Offset, AbortedRange>()
+    let next = from
+    for await (const segment of (await this.#listFor(state, asOffset(to - 1))).from(from)) {
+      if (segment.from > next) break
+      reading.segment = segment
+      const end = asOffset(Math.min(to, segment.to))
+      if (segment.aborted !== undefined) {
+        const index = await this.#shared.indexes.of(segment, this.#log.id)
+        for (const one of index.abortedIn(next, end)) {
+          if (!found.has(one.lastOffset)) found.set(one.lastOffset, one)
+        }
+      }
+      if (end === to) return [...found.values()].toSorted((a, b) => a.lastOffset - b.lastOffset)
+      next = end
+    }
+    return undefined
   }
 
   async #find(state: TierState, from: Offset, reading: Reading): Promise<ReadPlace> {

@@ -3,6 +3,7 @@
 
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { TieredSegment } from './manifest.ts'
+import { decodeExtrasOf } from './segment-extras.ts'
 
 export interface ExpectedObject {
   readonly name: string
@@ -34,5 +35,16 @@ export async function objectProblem(
 
 export const expectedObjects = (segment: TieredSegment): readonly ExpectedObject[] => [
   { name: segment.records, bytes: segment.bytes },
-  { name: segment.extras },
+  { name: segment.extras, ...(segment.aborted && { bytes: segment.aborted.extrasBytes }) },
 ]
+
+/**
+ * Reads the segment's whole list of aborted transactions, if it has one. Unlike an offset index, the list can't be rebuilt from the
+ * segment. Fails with ObjectStoreError: `corrupt` or `not-found` where the list is damaged.
+ */
+export async function verifyAbortedList(
+  store: Pick<ObjectStore, 'get'>,
+  segment: TieredSegment,
+): Promise<void> {
+  if (segment.aborted !== undefined) decodeExtrasOf(segment, await store.get(segment.extras))
+}

@@ -5,7 +5,12 @@ import { asOffset, type Offset } from '../base/brand.ts'
 import type { TierState } from '../base/tier-state.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { TierList } from './tier-list.ts'
-import { type ExpectedObject, expectedObjects, objectProblem } from './verify-object.ts'
+import {
+  type ExpectedObject,
+  expectedObjects,
+  objectProblem,
+  verifyAbortedList,
+} from './verify-object.ts'
 
 export interface VerifiedRange {
   /** Everything from the start of the range to here is in the store. */
@@ -38,6 +43,7 @@ export async function verifyRange(
     for await (const segment of list.from(from)) {
       if (upTo >= to || segment.from > upTo) break
       await verify(expectedObjects(segment))
+      await verifyAbortedList(store, segment)
       upTo = asOffset(Math.min(segment.to, to))
     }
   } catch (error) {

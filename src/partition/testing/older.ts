@@ -2,7 +2,7 @@
 
 import { asLeaderEpoch, asOffset, type Offset } from '../../base/brand.ts'
 import type { TierState } from '../../base/tier-state.ts'
-import type { OlderRecords } from '../../replicated/older-records.ts'
+import type { AbortedRange, OlderRecords } from '../../replicated/older-records.ts'
 import { ReplicatedLogDouble } from '../../replicated/testing/double.ts'
 import { type ReadRequest, type StoredBytes, StoreError } from '../../storage/store.ts'
 
@@ -14,6 +14,7 @@ export class OlderDouble implements OlderRecords {
   /** Reads wait for it. */
   bucket: Promise<void> | undefined
   reads = 0
+  aborted: readonly AbortedRange[] = []
   verifiedUpTo: OlderRecords['verifiedUpTo'] = (_from, to) => Promise.resolve(to)
 
   constructor(log: ReplicatedLogDouble, end: Offset) {
@@ -34,6 +35,12 @@ export class OlderDouble implements OlderRecords {
     if (this.failure !== undefined) throw this.failure
     if (request.from >= this.end) throw new StoreError('offset-out-of-range', 'not here')
     return this.#copy.read(request)
+  }
+
+  async abortedIn(from: Offset, to: Offset): Promise<readonly AbortedRange[]> {
+    if (this.failure !== undefined) throw this.failure
+    if (to > this.end) throw new StoreError('not-local', 'not here')
+    return this.aborted.filter((one) => one.lastOffset >= from && one.firstOffset < to)
   }
 
   async seekTimestamp(timestampMs: number, below: Offset): Promise<Offset | undefined> {

@@ -70,7 +70,7 @@ export class CopyingWorld {
       store: this.#store,
       lists: new TierLists(this.#store, { itemsMax: 20 }),
       register,
-      partitions: () => [{ topic: 'payments', log: replica, copies: true }],
+      partitions: () => [{ topic: 'payments', log: replica, transactions: replica, copies: true }],
       bytesPerSecond: () => 1e6,
       isBusy: () => this.#random.chance(0.1),
       metrics: new Metrics(),

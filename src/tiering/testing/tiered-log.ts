@@ -11,7 +11,9 @@ import { EpochTable } from '../../base/epoch-table.ts'
 import type { TierState } from '../../base/tier-state.ts'
 import { type BatchSummary, stampBatches } from '../../records/batch-header.ts'
 import { buildBatch } from '../../records/build.ts'
+import type { AbortedRange } from '../../replicated/older-records.ts'
 import { SegmentIndex } from '../../storage/segment-index.ts'
+import { encodeAbortedIndex } from '../aborted-index.ts'
 import { encodeManifest } from '../manifest-codec.ts'
 import type { TieredSegment } from '../manifest.ts'
 import { encodeExtras, INDEX_INTERVAL_BYTES } from '../segment-extras.ts'
@@ -77,8 +79,8 @@ export class TieredLogDouble {
     return batch
   }
 
-  /** Everything that is not copied yet, as one segment. */
-  copy(): void {
+  /** Everything that is not copied yet, as one segment, which these aborted transactions overlap. */
+  copy(aborted: readonly AbortedRange[] = []): void {
     const from = this.state?.end.offset ?? asOffset(0)
     const batches = this.batches.filter(({ baseOffset }) => baseOffset >= from)
     const records = Buffer.concat(batches.map(({ content }) => content))
@@ -93,6 +95,7 @@ export class TieredLogDouble {
       offsetIndex: index.pendingOffsets(),
       timeIndex: index.pendingTimes(),
       producers: undefined,
+      abortedIndex: encodeAbortedIndex(aborted),
     })
     const stem = `${TIERED_FOLDER}${String(from).padStart(20, '0')}-${this.epochs.last}-${this.#manifests}`
     const segment: TieredSegment = {
@@ -104,6 +107,9 @@ export class TieredLogDouble {
       },
       maxTimestampMs: Math.max(...batches.map(({ maxTimestampMs }) => maxTimestampMs)),
       ...{ records: `${stem}.log`, extras: `${stem}.extras` },
+      ...(aborted.length === 0
+        ? {}
+        : { aborted: { transactions: aborted.length, extrasBytes: extras.length } }),
     }
     // No Buffer: those share their memory with what is cut out of them.
     this.#objects.objects.set(segment.records, new Uint8Array(records))

@@ -12,19 +12,24 @@ import {
 import type { TierState } from '../../base/tier-state.ts'
 import { baseOffsetAt, stampBatches, summarizeBatches } from '../../records/batch-header.ts'
 import { COMMITTED } from '../../replicated/commit-waiters.ts'
+import type { AbortedRange } from '../../replicated/older-records.ts'
 import type { CommitOutcome, Role } from '../../replicated/replicated-log.ts'
 import { opaqueBatch } from '../../replicated/testing/batches.ts'
 import { MemoryLog } from '../../replicated/testing/memory-log.ts'
 import type { ReadRequest, SegmentInfo, StoredBytes } from '../../storage/store.ts'
 import type { CopiedLog } from '../copy-tier.ts'
+import type { LogTransactions } from '../segment-upload.ts'
 
 /** A batch as the leader stamped it, or the start of its epoch. */
 type Entry = { readonly epoch: LeaderEpoch } | { readonly batch: Uint8Array }
 
-export class TieredReplica implements CopiedLog {
+export class TieredReplica implements CopiedLog, LogTransactions {
   readonly id: LogId
   role: Role = { kind: 'follower', epoch: asLeaderEpoch(-1), leader: undefined }
   highWatermark = asOffset(0)
+  /** Of the oldest open transaction. */
+  firstUnstableOffset: number | 'loading' = Infinity
+  aborted: readonly AbortedRange[] = []
   /** Awaited before each read. */
   beforeRead: () => Promise<void> = () => Promise.resolve()
   /** Awaited before a majority has the log start of this one. */
@@ -38,6 +43,15 @@ export class TieredReplica implements CopiedLog {
   constructor(id: LogId, segmentBytes: number) {
     this.id = id
     this.#segmentBytes = segmentBytes
+  }
+
+  get lastStableOffset(): Offset | undefined {
+    const first = this.firstUnstableOffset
+    return first === 'loading' ? undefined : asOffset(Math.min(first, this.highWatermark))
+  }
+
+  abortedIn(from: Offset, to: Offset): readonly AbortedRange[] {
+    return this.aborted.filter((one) => one.lastOffset >= from && one.firstOffset < to)
   }
 
   get logStart(): Offset {

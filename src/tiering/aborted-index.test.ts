@@ -1,0 +1,97 @@
+// Aborted transactions in tiered storage: what a read of a range is told, and what a replica needs before it deletes its own copy.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import fc from 'fast-check'
+import { asOffset } from '../base/brand.ts'
+import type { AbortedRange } from '../replicated/older-records.ts'
+import { abortedBetween, encodeAbortedIndex } from './aborted-index.ts'
+import { damageOf } from './damage-check.ts'
+import { decodeExtras, encodeExtras } from './segment-extras.ts'
+import { ReadingWorld } from './testing/reading-world.ts'
+
+const aborted = (producerId: number, first: number, last: number): AbortedRange => ({
+  producerId,
+  firstOffset: asOffset(first),
+  lastOffset: asOffset(last),
+})
+
+test('a search finds exactly the transactions that overlap a range', () => {
+  const offset = fc.nat(60)
+  const ranges = fc.uniqueArray(fc.tuple(offset, offset), { selector: ([last]) => last })
+  const property = fc.property(ranges, offset, fc.nat(20), (pairs, from, length) => {
+    const all = pairs.map(([last, first], i) => aborted(2 ** 52 + i, Math.min(first, last), last))
+    const to = from + length + 1
+    const expected = all
+      .filter(({ firstOffset, lastOffset }) => lastOffset >= from && firstOffset < to)
+      .toSorted((a, b) => a.lastOffset - b.lastOffset)
+    assert.deepEqual(
+      abortedBetween(encodeAbortedIndex(all), asOffset(from), asOffset(to)),
+      expected,
+    )
+  })
+  fc.assert(property, { numRuns: 300 })
+})
+
+const SHORT = aborted(1, 12, 14)
+/** Its marker is not in the bucket. */
+const LONG = aborted(2, 15, 35)
+
+/** Three segments of ten offsets; the first has no aborted transaction. */
+function tiered() {
+  const world = new ReadingWorld()
+  for (const overlapping of [[], [SHORT, LONG], [LONG]]) {
+    world.log.append({ records: 10, valueBytes: 10, timestampMs: 1 })
+    world.log.copy(overlapping)
+  }
+  const abortedIn = (from: number, to: number) =>
+    world.do(world.older.abortedIn(asOffset(from), asOffset(to)))
+  const verifiedUpTo = () => world.do(world.older.verifiedUpTo(asOffset(0), asOffset(30)))
+  return { world, abortedIn, verifiedUpTo }
+}
+
+test('a range is told of each overlapping transaction once, wherever its marker is', async () => {
+  const { world, abortedIn } = tiered()
+  assert.deepEqual(await abortedIn(0, 10), [])
+  assert.equal(world.requests, 1, 'the manifest says that there is none')
+  assert.deepEqual(await abortedIn(10, 15), [SHORT])
+  assert.deepEqual(await abortedIn(22, 23), [LONG])
+  assert.deepEqual(await abortedIn(0, 30), [SHORT, LONG])
+})
+
+test('a range that the bucket does not have is an error, never an empty list', async () => {
+  const { world, abortedIn } = tiered()
+  await assert.rejects(abortedIn(25, 31), { code: 'not-local' })
+  world.log.decide(world.log.segments.slice(2))
+  await assert.rejects(abortedIn(10, 31), { code: 'not-local' })
+  await assert.rejects(world.do(world.recordsOf(world.log).abortedIn(asOffset(10), asOffset(20))), {
+    code: 'not-local',
+  })
+})
+
+test('a damaged list fails reads, and keeps the local segment', async () => {
+  const damages: readonly ((bytes: Uint8Array) => Uint8Array)[] = [
+    (bytes) => bytes.map((byte, i) => (i === bytes.length - 20 ? byte ^ 1 : byte)),
+    (bytes) => bytes.subarray(0, -34),
+    (bytes) => encodeExtras({ ...decodeExtras(bytes, 'x'), abortedIndex: new Uint8Array(0) }),
+  ]
+  for (const damage of damages) {
+    const { world, abortedIn, verifiedUpTo } = tiered()
+    assert.equal(await verifiedUpTo(), 30)
+    const { extras } = world.log.segments[1]!
+    world.objects.objects.set(extras, damage(world.objects.objects.get(extras)!))
+    assert.equal(await verifiedUpTo(), 10)
+    await assert.rejects(abortedIn(10, 20), { code: 'corrupt' })
+  }
+})
+
+test('a check of the bucket names a list that was cut short', async () => {
+  const { world } = tiered()
+  const { extras, aborted: listed } = world.log.segments[1]!
+  world.objects.objects.set(extras, world.objects.objects.get(extras)!.subarray(0, -1))
+  const tiers = new Map([[world.log.id, world.log.state!]])
+  const metadata = { tiers, catchUp: () => Promise.resolve(true) }
+  const { objects } = await world.do(damageOf(world.objects, metadata, world.log.id))
+  const problem = `is shorter than ${listed?.extrasBytes} bytes`
+  assert.deepEqual(objects, [{ name: extras, problem, from: 10, to: 20 }])
+})
