@@ -2,6 +2,8 @@
 
 import { allBrokerConfigs, brokerConfigs } from '../src/base/config/broker-configs.ts'
 import type { AnyConfigDefinition, ConfigValue } from '../src/base/config/definition.ts'
+import { groupConfigs } from '../src/base/config/group-configs.ts'
+import { GROUP_CONFIG_BOUNDS } from '../src/base/config/group-default-configs.ts'
 import { kafkaOnlyConfigs } from '../src/base/config/kafka-configs.ts'
 import { topicConfigs } from '../src/base/config/topic-configs.ts'
 import { processSettings, type Setting, settings } from '../src/cli/options.ts'
@@ -26,6 +28,9 @@ export function configurationPage(): string {
     '## Topics',
     topicsIntro,
     topicsTable(),
+    '## Groups',
+    groupsIntro,
+    groupsTable(),
     "## Kafka's other settings",
     otherIntro,
     otherTable(),
@@ -71,8 +76,23 @@ const topicsIntro = [
   'name is in the last column of the table. A broker default is set like any other broker config, and can also be changed at runtime.',
 ].join('\n')
 
+const groupsIntro = [
+  'Group configs apply to consumer groups of the consumer protocol and to share groups; the members of a classic group bring their own',
+  'settings. Group configs belong to a group id. They can be set before the group exists, take effect at once, and remain when the group',
+  'is deleted:',
+  '',
+  '```sh',
+  'kafka-configs.sh --bootstrap-server localhost:9092 --alter --entity-type groups --entity-name jobs \\',
+  '  --add-config share.auto.offset.reset=earliest',
+  '```',
+  '',
+  'Where the last column names a broker config, that config is the default, and the broker configs with `min.` and `max.` in their names',
+  'are the bounds. A value outside the bounds is rejected. If the bounds change later, the nearest value within them applies. Chronik has',
+  'no streams groups, so it rejects `streams.*` configs.',
+].join('\n')
+
 const otherIntro = [
-  'Kafka 4.3 has the settings in the following table, but Chronik does not. In a Kafka properties file, a setting that Chronik lacks is',
+  'Kafka 4.4 has the settings in the following table, but Chronik does not. In a Kafka properties file, a setting that Chronik lacks is',
   'ignored, and the node lists it with the reason at startup. If the table gives accepted values for a setting, any other value would',
   'promise something that Chronik does not do, so the node refuses to start. Outside a Kafka properties file, a setting that Chronik',
   'lacks is rejected with the reason.',
@@ -112,6 +132,24 @@ function topicsTable(): string {
       meaningOf(definition),
       definition.synonyms.map((synonym) => `\`${synonym.name}\``).join(', '),
     ]),
+  )
+}
+
+function groupsTable(): string {
+  return markdownTable(
+    ['name', 'default', 'values', 'meaning', 'broker default'],
+    Object.entries(groupConfigs).map(([name, definition]) => {
+      const bounds = GROUP_CONFIG_BOUNDS.get(name)
+      return [
+        `\`${name}\``,
+        defaultOf(definition),
+        bounds === undefined
+          ? valuesOf(definition)
+          : `${brokerConfigs[bounds.min].default} … ${brokerConfigs[bounds.max].default}`,
+        meaningOf(definition),
+        bounds === undefined ? '' : `\`${bounds.default}\``,
+      ]
+    }),
   )
 }
 

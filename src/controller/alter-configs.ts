@@ -1,7 +1,7 @@
-// Decides AlterConfigs and IncrementalAlterConfigs, for topics and for brokers (whose configs that may change while they
+// Decides AlterConfigs and IncrementalAlterConfigs, for topics, groups and brokers (whose configs that may change while they
 // run are part of the metadata). Rules after Kafka's ConfigurationControlManager.
 
-import { allBrokerConfigs } from '../base/config/broker-configs.ts'
+import { allBrokerConfigs, type BrokerConfigs } from '../base/config/broker-configs.ts'
 import { topicConfigs } from '../base/config/topic-configs.ts'
 import {
   definitionOf,
@@ -10,6 +10,7 @@ import {
   validateBrokerConfigs,
   validateTopicConfigs,
 } from '../base/config/validate.ts'
+import { validateGroupConfigs } from '../base/config/validate-group.ts'
 import type { Decision } from '../replicated/state-machine.ts'
 import {
   type AlterConfigsResource,
@@ -21,6 +22,12 @@ import {
   type IncrementalAlterConfigsResource,
   ResourceType,
 } from './commands.ts'
+import {
+  deadLetterNameProblem,
+  groupCountRefusal,
+  groupResourceRefusal,
+} from './group-config-rules.ts'
+import { fixedConfigProblem } from './internal-topics.ts'
 import type { MetadataRecord } from './metadata-records.ts'
 import type { MetadataState } from './metadata-state.ts'
 import { restoringProblem } from './restoring-rules.ts'
@@ -48,6 +55,8 @@ interface Asked {
   /** The defaults in force, i.e. with the broker's own configs taken into account. */
   readonly topicDefaults: (name: string) => string | undefined
   readonly tiering: TieringRules
+  /** The controller's own, which bound group configs. */
+  readonly broker: BrokerConfigs
 }
 
 export function decideAlterConfigs(
@@ -125,6 +134,7 @@ function decideEach<R extends NamedResource>(
   wantedOf: (resource: R, target: Resource) => Wanted | CommandResult,
 ): Decision<MetadataRecord, AlterConfigsResult[]> {
   const changes: MetadataRecord[] = []
+  let configuredGroups = state.groupConfigs.size
   const decideOne = (resource: R): CommandResult => {
     const { configs } = resource
     if (asked.twice.has(resourceKey(resource)))
@@ -138,6 +148,13 @@ function decideEach<R extends NamedResource>(
     if ('errorCode' in wanted) return wanted
     const error = checkWanted(target, wanted)
     if (error !== undefined) return error
+    const isFirst =
+      target.current.size === 0 && [...wanted.values()].some((value) => value !== null)
+    if (resource.resourceType === ResourceType.group && isFirst) {
+      const refusal = groupCountRefusal(configuredGroups, asked.broker)
+      if (refusal !== undefined) return refusal
+      configuredGroups++
+    }
     for (const [name, value] of wanted) {
       if ((target.current.get(name) ?? null) !== value) changes.push(target.record(name, value))
     }
@@ -177,8 +194,11 @@ function checkWanted(target: Resource, wanted: Wanted): CommandResult | undefine
 function resourceOf(
   state: MetadataState,
   { resourceType, resourceName }: NamedResource,
-  { topicDefaults, tiering }: Asked,
+  { topicDefaults, tiering, broker }: Asked,
 ): Resource | CommandResult {
+  if (resourceType === ResourceType.group) {
+    return groupResourceRefusal(state, resourceName) ?? groupResource(state, resourceName, broker)
+  }
   if (resourceType === ResourceType.topic) {
     const topic = state.topics.get(resourceName)
     if (topic === undefined) {
@@ -188,10 +208,7 @@ function resourceOf(
       current: topic.configs,
       defaultOf: topicDefaults,
       isList: (name) => definitionOf(topicConfigs, name)?.type === 'list',
-      lockedBecause: (name) =>
-        topic.isInternal && name === 'cleanup.policy'
-          ? `Topic ${topic.name} must keep the last value of every key, so its ${name} can't be changed`
-          : undefined,
+      lockedBecause: (name) => fixedConfigProblem(topic, name),
       validate: (texts, after) =>
         validateTopicConfigs(texts) ??
         (texts.some(([name]) => name.endsWith('.compaction.lag.ms'))
@@ -216,17 +233,31 @@ function resourceOf(
     defaultOf: (name) => definitionOf(allBrokerConfigs, name)?.defaultText,
     isList: (name) => definitionOf(allBrokerConfigs, name)?.type === 'list',
     lockedBecause: () => undefined,
-    validate: (texts) => validateDynamic(texts, resourceName === ''),
+    validate: (texts) => validateDynamic(texts, resourceName === '', broker),
     record: (name, value) => ({ type: 'brokerConfig', broker: resourceName, name, value }),
+  }
+}
+
+function groupResource(state: MetadataState, groupId: string, broker: BrokerConfigs): Resource {
+  return {
+    current: state.groupConfigs.get(groupId) ?? new Map<string, string>(),
+    defaultOf: () => undefined,
+    isList: () => false,
+    lockedBecause: () => undefined,
+    validate: (texts, after) =>
+      validateGroupConfigs(texts, after, broker) ?? deadLetterNameProblem(texts, broker),
+    record: (name, value) => ({ type: 'groupConfig', groupId, name, value }),
   }
 }
 
 function validateDynamic(
   texts: Iterable<readonly [string, string]>,
   forAll: boolean,
+  broker: BrokerConfigs,
 ): string | undefined {
   for (const [name, text] of texts) {
-    const problem = refuseDynamicBrokerConfig(name, forAll) ?? validateBrokerConfigs([[name, text]])
+    const problem =
+      refuseDynamicBrokerConfig(name, forAll) ?? validateBrokerConfigs([[name, text]], broker)
     if (problem !== undefined) return problem
   }
   return undefined

@@ -4,6 +4,7 @@
 import type { NodeId } from '../base/brand.ts'
 import type { ConfigLayers } from '../base/config/resolve.ts'
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
+import type { GroupConfigs } from '../base/config/group-configs.ts'
 import type { TopicConfigs } from '../base/config/topic-configs.ts'
 import { Level, type LevelRange } from '../base/format-level.ts'
 import type { Clock, Timers } from '../env/env.ts'
@@ -89,6 +90,10 @@ export class ClusterController implements MetadataView {
 
   topicConfigs(topic: TopicImage): TopicConfigs {
     return this.#controller.topicConfigs(topic)
+  }
+
+  groupConfigs(groupId: string): GroupConfigs {
+    return this.#controller.groupConfigs(groupId)
   }
 
   brokerConfigLayers(): ConfigLayers {

@@ -84,8 +84,8 @@ export interface CreatePartitionsResult extends CommandResult {
   readonly name: string
 }
 
-/** Kafka's resource types in config requests: a topic, or a broker (name '' means all brokers). */
-export const ResourceType = { topic: 2, broker: 4 } as const
+/** Kafka's resource types in config requests: a topic, a broker (name '' means all brokers), or a group. */
+export const ResourceType = { topic: 2, broker: 4, group: 32 } as const
 
 export interface AlterConfigsResource {
   /** Others than `ResourceType`'s are answered with INVALID_REQUEST. */

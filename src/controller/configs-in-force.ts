@@ -3,16 +3,20 @@
 
 import type { NodeId } from '../base/brand.ts'
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
+import type { GroupConfigs } from '../base/config/group-configs.ts'
 import {
   type ConfigLayers,
   type ConfigTexts,
   overrideTopicConfigs,
   resolveBrokerConfigs,
+  resolveGroupConfigs,
   resolveTopicConfigs,
 } from '../base/config/resolve.ts'
 import { neverBoth } from '../base/config/tiered-topics.ts'
 import type { TopicConfigs } from '../base/config/topic-configs.ts'
 import type { MetadataImage, TopicImage } from './metadata-image.ts'
+
+const NO_CONFIGS: ReadonlyMap<string, string> = new Map()
 
 export class ConfigsInForce {
   readonly #nodeId: NodeId
@@ -22,6 +26,8 @@ export class ConfigsInForce {
   #topics = new WeakMap<TopicImage, TopicConfigs>()
   /** Of topics that set nothing. */
   #topicDefaults: TopicConfigs | undefined
+  /** By the configs that a group sets, which are replaced with every change. */
+  #groups = new WeakMap<ConfigTexts, GroupConfigs>()
   #broker: BrokerConfigs | undefined
 
   constructor(nodeId: NodeId, staticConfigs: ConfigTexts, image: () => MetadataImage) {
@@ -59,6 +65,15 @@ export class ConfigsInForce {
     return configs
   }
 
+  group(groupId: string): GroupConfigs {
+    const group = this.#image().groupConfigs.get(groupId) ?? NO_CONFIGS
+    const cached = this.#groups.get(group)
+    if (cached !== undefined) return cached
+    const configs = resolveGroupConfigs({ ...this.brokerLayers, group }, this.broker())
+    this.#groups.set(group, configs)
+    return configs
+  }
+
   /** Of a topic that sets these, by other metadata than what is applied here. */
   ofTopicIn(state: Pick<MetadataImage, 'brokerConfigs'>, own: ConfigTexts): TopicConfigs {
     return resolveTopicConfigs({ ...this.layersIn(state), topic: own })
@@ -67,6 +82,7 @@ export class ConfigsInForce {
   /** Configs of brokers have changed. */
   forget(): void {
     this.#topics = new WeakMap()
+    this.#groups = new WeakMap()
     this.#topicDefaults = undefined
     this.#broker = undefined
   }

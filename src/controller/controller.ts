@@ -6,6 +6,7 @@ import type { BucketLeaseChange } from '../base/bucket-lease.ts'
 import { eraOf } from '../base/era.ts'
 import { firstProducerId } from '../base/producer-id-leap.ts'
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
+import type { GroupConfigs } from '../base/config/group-configs.ts'
 import {
   type ConfigLayers,
   type ConfigTexts,
@@ -248,6 +249,10 @@ export class Controller implements MetadataView {
 
   topicConfigs(topic: TopicImage): TopicConfigs {
     return this.#configs.topic(topic)
+  }
+
+  groupConfigs(groupId: string): GroupConfigs {
+    return this.#configs.group(groupId)
   }
 
   brokerConfigLayers(): ConfigLayers {

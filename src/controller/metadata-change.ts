@@ -14,6 +14,7 @@ export function changeOf(
     brokersChanged: false,
     drainingChanged: false,
     brokerConfigsChanged: false,
+    groupConfigsChanged: false,
     accessRulesChanged: false,
     usersChanged: false,
     clientQuotasChanged: false,
@@ -23,6 +24,7 @@ export function changeOf(
     if (typeof changes === 'function') touched.add(changes(record))
     else if (changes !== 'nothing') parts[changes] = true
   }
+  parts.groupConfigsChanged ||= parts.brokerConfigsChanged
   return { ...topicChanges(before, image, touched), ...parts }
 }
 
@@ -34,6 +36,7 @@ export function changeBetween(before: MetadataImage, image: MetadataImage): Meta
     brokersChanged: true,
     drainingChanged: true,
     brokerConfigsChanged: true,
+    groupConfigsChanged: true,
     accessRulesChanged: true,
     usersChanged: true,
     clientQuotasChanged: true,

@@ -21,6 +21,8 @@ export interface MetadataImage {
   readonly brokers: ReadonlyMap<string, BrokerImage>
   /** Dynamic broker configs: by node id as text, or '' for the default of all brokers. */
   readonly brokerConfigs: ReadonlyMap<string, ReadonlyMap<string, string>>
+  /** By group id: the configs that were set, validated, as text; at least one. */
+  readonly groupConfigs: ReadonlyMap<string, ReadonlyMap<string, string>>
   readonly features: ReadonlyMap<string, number>
   /** Nodes that are to lead nothing, until they are told otherwise. */
   readonly draining: ReadonlySet<NodeId>
@@ -105,6 +107,8 @@ export interface MetadataChange {
   readonly topicsChanged: readonly TopicImage[]
   /** Dynamic broker configs changed: the configs in force of any topic may have. */
   readonly brokerConfigsChanged: boolean
+  /** The effective configs of a group may have changed: its own, or the broker's defaults. */
+  readonly groupConfigsChanged: boolean
   readonly brokersChanged: boolean
   readonly drainingChanged: boolean
   readonly accessRulesChanged: boolean

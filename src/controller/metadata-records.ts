@@ -17,6 +17,7 @@ import { delegationToken } from './records/delegation-token.ts'
 import { directories } from './records/directories.ts'
 import { draining } from './records/draining.ts'
 import { feature } from './records/feature.ts'
+import { groupConfig } from './records/group-config.ts'
 import { level } from './records/level.ts'
 import { partitions } from './records/partitions.ts'
 import { producerIds } from './records/producer-ids.ts'
@@ -34,6 +35,7 @@ const KINDS = {
   feature,
   broker,
   brokerConfig,
+  groupConfig,
   draining,
   accessRule,
   producerIds,

@@ -73,6 +73,7 @@ function plain(state: MetadataState): unknown {
     topicsById: sorted(topicsById),
     brokers: sorted(brokers),
     brokerConfigs: sorted(brokerConfigs),
+    groupConfigs: sorted(state.groupConfigs),
     features: sorted(features),
     users: sorted(users),
     delegationTokens: sorted(delegationTokens),
@@ -190,6 +191,19 @@ const BUCKET_LEASE: readonly MetadataRecord[] = [
   { type: 'bucketLease', generation: 2 ** 40, ids: ['00000000000000cc', '00000000000000bb'] },
 ]
 
+/** One that is set again, one that is deleted, and a group that loses its last config. */
+const GROUP_CONFIGS: readonly MetadataRecord[] = [
+  { type: 'level', level: 9 },
+  { type: 'groupConfig', groupId: 'jöbs', name: 'share.auto.offset.reset', value: 'latest' },
+  { type: 'groupConfig', groupId: 'jöbs', name: 'share.auto.offset.reset', value: 'earliest' },
+  { type: 'groupConfig', groupId: 'jöbs', name: 'share.delivery.count.limit', value: '3' },
+  { type: 'groupConfig', groupId: 'a b', name: 'consumer.session.timeout.ms', value: '50000' },
+  { type: 'groupConfig', groupId: 'a b', name: 'consumer.heartbeat.interval.ms', value: '6000' },
+  { type: 'groupConfig', groupId: 'a b', name: 'consumer.session.timeout.ms', value: null },
+  { type: 'groupConfig', groupId: 'gone', name: 'share.delivery.count.limit', value: '3' },
+  { type: 'groupConfig', groupId: 'gone', name: 'share.delivery.count.limit', value: null },
+]
+
 /** By level of formats. */
 const STATES: Readonly<Record<string, MetadataState>> = {
   'metadata-snapshot-v1': STATE,
@@ -200,6 +214,7 @@ const STATES: Readonly<Record<string, MetadataState>> = {
   'metadata-snapshot-client-quotas': QUOTAS.reduce(applyRecord, STATE),
   'metadata-snapshot-tiers': TIERS.reduce(applyRecord, STATE),
   'metadata-snapshot-bucket-lease': BUCKET_LEASE.reduce(applyRecord, STATE),
+  'metadata-snapshot-group-configs': GROUP_CONFIGS.reduce(applyRecord, STATE),
 }
 const fixtureOf = (name: string): string => join(import.meta.dirname, 'fixtures', `${name}.bin`)
 

@@ -12,6 +12,7 @@ export interface MetadataState extends MetadataImage {
   readonly topicsById: PersistentMap<TopicImage>
   readonly brokers: MapOf<MetadataImage['brokers']>
   readonly brokerConfigs: MapOf<MetadataImage['brokerConfigs']>
+  readonly groupConfigs: MapOf<MetadataImage['groupConfigs']>
   readonly features: MapOf<MetadataImage['features']>
   readonly users: MapOf<MetadataImage['users']>
   readonly delegationTokens: MapOf<MetadataImage['delegationTokens']>
@@ -31,6 +32,7 @@ export const EMPTY_METADATA: MetadataState = {
   topicsById: PersistentMap.empty(),
   brokers: PersistentMap.empty(),
   brokerConfigs: PersistentMap.empty(),
+  groupConfigs: PersistentMap.empty(),
   features: PersistentMap.empty(),
   draining: new Set(),
   users: PersistentMap.empty(),

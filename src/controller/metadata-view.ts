@@ -2,6 +2,7 @@
 
 import type { NodeId } from '../base/brand.ts'
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
+import type { GroupConfigs } from '../base/config/group-configs.ts'
 import type { ConfigLayers } from '../base/config/resolve.ts'
 import type { TopicConfigs } from '../base/config/topic-configs.ts'
 import type { LevelRange } from '../base/format-level.ts'
@@ -22,6 +23,8 @@ export interface MetadataView extends ControllerCommands {
   topicConfigLayers(topic: TopicImage): ConfigLayers
   /** The configs in force for the topic on this broker. Cached. */
   topicConfigs(topic: TopicImage): TopicConfigs
+  /** The effective configs of a group on this broker, whether or not the group exists. Cached. */
+  groupConfigs(groupId: string): GroupConfigs
   /** Where this broker's configs come from (`describeBrokerConfigs`). */
   brokerConfigLayers(): ConfigLayers
   /** The configs in force on this broker. Cached. */

@@ -124,8 +124,10 @@ export class TopicCommands {
     return this.#run(resources, {
       validateOnly,
       weightOf: ofConfigs,
-      decide: (state, some) =>
-        decideAlterConfigs(state, some, { twice, tiering: this.#options.contextOf(state).tiering }),
+      decide: (state, some) => {
+        const { tiering, broker } = this.#options.contextOf(state)
+        return decideAlterConfigs(state, some, { twice, tiering, broker })
+      },
       refuse: refusals.alterConfigs,
     })
   }
@@ -142,9 +144,11 @@ export class TopicCommands {
       weightOf: ofConfigs,
       decide: (state, some) => {
         const before = (layers ??= this.#options.brokerLayersOf(state))
+        const { tiering, broker } = this.#options.contextOf(state)
         return decideIncrementalAlterConfigs(state, some, {
           twice,
-          tiering: this.#options.contextOf(state).tiering,
+          tiering,
+          broker,
           topicDefaults: (name) => describeTopicConfigs(before, [name])[0]?.value ?? undefined,
         })
       },

@@ -1,4 +1,4 @@
-// Every API of Kafka 4.3, whether or not this codec has its messages: a request header can be read,
+// Every API of Kafka 4.4, whether or not this codec has its messages: a request header can be read,
 // and a request refused by name, for all of them. `flexibleSince` is the first version with header
 // 2 (KIP-482). Keys 4 to 7 are gone.
 
@@ -97,6 +97,8 @@ export const API_KEYS = {
   DescribeShareGroupOffsets: { key: 90, flexibleSince: 0 },
   AlterShareGroupOffsets: { key: 91, flexibleSince: 0 },
   DeleteShareGroupOffsets: { key: 92, flexibleSince: 0 },
+  StreamsGroupTopologyDescriptionUpdate: { key: 93, flexibleSince: 0 },
+  UnregisterController: { key: 94, flexibleSince: 0 },
 } as const satisfies Readonly<Record<string, ApiInfo>>
 
 export type ApiName = keyof typeof API_KEYS

@@ -1,4 +1,4 @@
-// Kafka's error codes (Errors.java, 4.3): what a response says went wrong, and whether a client may
+// Kafka's error codes (Errors.java, 4.4): what a response says went wrong, and whether a client may
 // try again as it is.
 
 interface KafkaError<Code extends number = number> {
@@ -213,6 +213,12 @@ export const KAFKA_ERRORS = {
   STREAMS_INVALID_TOPOLOGY_EPOCH: fatal(131, 'The topology epoch is not valid.'),
   STREAMS_TOPOLOGY_FENCED: fatal(132, 'The topology epoch is out of date.'),
   SHARE_SESSION_LIMIT_REACHED: retriable(133, 'The limit of share sessions is reached.'),
+  GROUP_DELETION_FAILED: fatal(134, 'The group could not be deleted.'),
+  STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED: fatal(
+    135,
+    'The topology description could not be updated.',
+  ),
+  CONTROLLER_ID_NOT_REGISTERED: fatal(136, 'No controller with that id is registered.'),
 } as const
 
 export type ErrorName = keyof typeof KAFKA_ERRORS

@@ -10,7 +10,7 @@ test('error codes are unique and dense', () => {
   const codes = Object.values(KAFKA_ERRORS).map((error) => error.code)
   assert.deepEqual(
     codes,
-    Array.from({ length: 135 }, (_, i) => i - 1),
+    Array.from({ length: 138 }, (_, i) => i - 1),
   )
   assert.equal(ErrorCode.NOT_LEADER_OR_FOLLOWER, 6)
   assert.equal(errorName(6), 'NOT_LEADER_OR_FOLLOWER')
@@ -32,5 +32,5 @@ test('every API that we have the messages of is found by its name and its key', 
     assert.equal(apiByKey(api.key), api)
     assert.ok(api.minVersion <= api.maxVersion)
   }
-  assert.equal(Object.keys(API_KEYS).length, 89)
+  assert.equal(Object.keys(API_KEYS).length, 91)
 })

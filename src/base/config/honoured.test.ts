@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { brokerConfigs } from './broker-configs.ts'
 import type { AnyConfigDefinition } from './definition.ts'
+import { groupDefaultConfigs } from './group-default-configs.ts'
 import { topicConfigs } from './topic-configs.ts'
 
 const SOURCE = join(import.meta.dirname, '..', '..')
@@ -48,7 +49,9 @@ test('every config that can be set is read by the node', () => {
   // The tables name each; what reads one there takes it from the configs in force.
   const isRead = (name: string) =>
     others.includes(`'${name}'`) || tables.includes(`config['${name}']`)
-  const unread = (name: string) => !isRead(name) && !KEPT_ANYWAY.has(name)
+  // The defaults and bounds of group configs take effect through those.
+  const unread = (name: string) =>
+    !isRead(name) && !KEPT_ANYWAY.has(name) && !Object.hasOwn(groupDefaultConfigs, name)
   const settable = [...Object.entries(brokerConfigs), ...Object.entries(topicConfigs)].filter(
     ([, definition]) => canBeSet(definition),
   )

@@ -1,4 +1,4 @@
-// Every config of Kafka 4.3 is one of ours, with the same bounds and dynamic mode, or is said to differ and why.
+// Every config of Kafka 4.4 is one of ours, with the same bounds and dynamic mode, or is said to differ and why.
 
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -20,7 +20,7 @@ interface KafkaConfig {
 
 /** Written by `npm run compat -- configs` from Kafka's own classes. */
 const kafka: readonly KafkaConfig[] = readFileSync(
-  join(import.meta.dirname, 'fixtures', 'kafka-4.3.0.tsv'),
+  join(import.meta.dirname, 'fixtures', 'kafka-4.4.0.tsv'),
   'utf8',
 )
   .trimEnd()

@@ -121,6 +121,14 @@ export const kafkaOnlySecurity: readonly KafkaOnly[] = [
     why: 'this setting configures the broker as a SASL client, but Chronik nodes authenticate each other with the cluster secret',
   },
   {
+    names: [
+      'sasl.oauthbearer.allow.unverified.audience',
+      'sasl.oauthbearer.allow.unverified.issuer',
+    ],
+    why: "a token's audience and issuer are verified if sasl.oauthbearer.expected.audience and sasl.oauthbearer.expected.issuer are set",
+    only: 'true',
+  },
+  {
     names: ['sasl.oauthbearer.scope.claim.name'],
     why: 'ACLs decide by the user name and not by scopes, as in Kafka',
   },

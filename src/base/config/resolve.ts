@@ -1,10 +1,12 @@
-// Which value a config has, and where it comes from. A topic config looks at the topic first, then at its broker synonyms
+// Which value a config has, and where it comes from. A topic or group config looks at its own value first, then at its broker synonyms
 // (dynamic for this broker, dynamic for all, from this broker's own start), then takes its default. DescribeConfigs shows
 // that chain.
 
 import { assert } from '../assert.ts'
 import { allBrokerConfigs, type BrokerConfigs, brokerConfigs } from './broker-configs.ts'
 import type { AnyConfigDefinition, ConfigSynonym, ConfigTable, ConfigValue } from './definition.ts'
+import { type GroupConfigs, groupConfigs } from './group-configs.ts'
+import { GROUP_CONFIG_BOUNDS } from './group-default-configs.ts'
 import { listenerConfigName, startConfigDefinition } from './listener-configs.ts'
 import { parseConfig } from './parse.ts'
 import { type TopicConfigs, topicConfigs } from './topic-configs.ts'
@@ -16,6 +18,7 @@ export const ConfigSource = {
   dynamicDefaultBroker: 3,
   staticBroker: 4,
   default: 5,
+  group: 8,
 } as const
 export type ConfigSourceId = (typeof ConfigSource)[keyof typeof ConfigSource]
 
@@ -36,6 +39,7 @@ export type ConfigTexts = ReadonlyMap<string, string>
 /** Configs that were set, as validated text by name. */
 export interface ConfigLayers {
   readonly topic?: ConfigTexts
+  readonly group?: ConfigTexts
   readonly dynamicBroker?: ConfigTexts
   readonly dynamicDefaultBroker?: ConfigTexts
   readonly staticBroker: ConfigTexts
@@ -74,6 +78,28 @@ export function overrideTopicConfigs(inherited: TopicConfigs, topic: ConfigTexts
   const layers = { staticBroker: new Map<string, string>(), topic }
   const values = valuesOf(own, (name, definition) => topicChain(name, definition, layers))
   return { ...inherited, ...values } as TopicConfigs
+}
+
+/** The effective configs of a group. A value outside this broker's bounds, which may have changed since it was set, is clamped. */
+export function resolveGroupConfigs(layers: ConfigLayers, broker: BrokerConfigs): GroupConfigs {
+  const values = valuesOf(groupConfigs, (name, definition) => groupChain(name, definition, layers))
+  for (const [name, { min, max }] of GROUP_CONFIG_BOUNDS) {
+    values[name] = Math.max(broker[min], Math.min(broker[max], Number(values[name])))
+  }
+  return values as GroupConfigs
+}
+
+/** `names` undefined: all. The value shown is the effective one; the synonyms show what was set. */
+export function describeGroupConfigs(
+  layers: ConfigLayers,
+  broker: BrokerConfigs,
+  names?: readonly string[],
+): DescribedConfig[] {
+  const effective: Readonly<Record<string, ConfigValue>> = resolveGroupConfigs(layers, broker)
+  return selected(groupConfigs, names).map(([name, definition]) => ({
+    ...described(name, definition, groupChain(name, definition, layers), false),
+    value: String(effective[name]),
+  }))
 }
 
 /** The values in force for this broker. */
@@ -124,9 +150,26 @@ function topicChain(
   definition: AnyConfigDefinition,
   layers: ConfigLayers,
 ): ChainEntry[] {
+  return inheritingChain('topic', name, definition, layers)
+}
+
+function groupChain(
+  name: string,
+  definition: AnyConfigDefinition,
+  layers: ConfigLayers,
+): ChainEntry[] {
+  return inheritingChain('group', name, definition, layers)
+}
+
+function inheritingChain(
+  owner: 'topic' | 'group',
+  name: string,
+  definition: AnyConfigDefinition,
+  layers: ConfigLayers,
+): ChainEntry[] {
   const chain: ChainEntry[] = []
-  const own = layers.topic?.get(name)
-  if (own !== undefined) chain.push({ name, value: own, source: ConfigSource.topic, scale: 1 })
+  const own = layers[owner]?.get(name)
+  if (own !== undefined) chain.push({ name, value: own, source: ConfigSource[owner], scale: 1 })
   for (const synonym of definition.synonyms) chain.push(...brokerLayers(synonym, layers))
   // Kafka shows the default under its last synonym (log.retention.hours=168).
   const last = definition.synonyms.at(-1)

@@ -19,6 +19,8 @@ const HOURS = 60 * 60 * 1000
 const MINUTES = 60 * 1000
 
 const NO_THROTTLE = 'replication throttling is not available yet'
+const NO_UPLOAD_LAG = 'a segment is uploaded as soon as it is closed'
+const DECOMPRESSED_BYTES_MAX = 2 ** 31 - 9
 const ONE_LZ4_LEVEL = 'the broker supports only one lz4 level'
 
 export const topicConfigs = {
@@ -67,6 +69,10 @@ export const topicConfigs = {
     min: 0,
     synonyms: ['log.cleaner.delete.retention.ms'],
     documentation: 'How long a compacted topic keeps tombstones.',
+  }),
+  'errors.deadletterqueue.group.enable': booleanConfig({
+    default: false,
+    documentation: 'Whether share groups may use this topic as their dead-letter topic.',
   }),
   'file.delete.delay.ms': longConfig({
     default: 60_000,
@@ -130,6 +136,17 @@ export const topicConfigs = {
     synonyms: ['log.cleaner.max.compaction.lag.ms'],
     documentation: 'The maximum time that a record of a compacted topic stays uncompacted.',
   }),
+  'max.decompressed.message.bytes': intConfig({
+    default: DECOMPRESSED_BYTES_MAX,
+    min: 1,
+    max: DECOMPRESSED_BYTES_MAX,
+    synonyms: ['max.decompressed.message.bytes'],
+    documentation: 'The maximum size of a record after decompression.',
+    refuse: onlyDefault(
+      DECOMPRESSED_BYTES_MAX,
+      'the size of a decompressed batch has a fixed limit',
+    ),
+  }),
   'max.message.bytes': intConfig({
     default: 1_048_588,
     min: 0,
@@ -183,6 +200,20 @@ export const topicConfigs = {
     synonyms: ['log.preallocate'],
     documentation: 'Whether the file of a new segment is preallocated.',
     refuse: onlyDefault(false, 'only the journal is preallocated, not segments'),
+  }),
+  'remote.copy.lag.bytes': longConfig({
+    default: -1,
+    min: -1,
+    synonyms: ['log.remote.copy.lag.bytes'],
+    documentation: 'How many newer bytes a partition must have before a segment is uploaded.',
+    refuse: onlyDefault(-1, NO_UPLOAD_LAG),
+  }),
+  'remote.copy.lag.ms': longConfig({
+    default: 0,
+    min: -1,
+    synonyms: ['log.remote.copy.lag.ms'],
+    documentation: 'How old a segment must be before it is uploaded.',
+    refuse: onlyDefault(0, NO_UPLOAD_LAG),
   }),
   'remote.log.copy.disable': booleanConfig({
     default: false,

@@ -2,6 +2,11 @@
 
 import { allBrokerConfigs } from './broker-configs.ts'
 import type { AnyConfigDefinition, ConfigTable } from './definition.ts'
+import {
+  groupDefaultConfigs,
+  type GroupDefaultName,
+  groupDefaultsProblem,
+} from './group-default-configs.ts'
 import { findKafkaOnly } from './kafka-configs.ts'
 import { startConfigDefinition } from './listener-configs.ts'
 import { objectStoreProblem } from './object-store-configs.ts'
@@ -29,12 +34,20 @@ export function lagProblem(texts: ReadonlyMap<string, string | null>): string | 
   return `min.compaction.lag.ms (${min}) is greater than max.compaction.lag.ms (${max})`
 }
 
-/** As validateTopicConfigs, for configs given to a broker at its start. */
+/** As validateTopicConfigs, for broker configs. `inherited`: the values of those that `texts` lacks; at startup, the defaults. */
 export function validateBrokerConfigs(
   texts: Iterable<readonly [name: string, text: string | null]>,
+  inherited?: Readonly<Record<GroupDefaultName, number>>,
 ): string | undefined {
   const all = [...texts]
-  return validate(startConfigDefinition, 'broker', all) ?? objectStoreProblem(new Map(all))
+  const given = new Map(all)
+  return (
+    validate(startConfigDefinition, 'broker', all) ??
+    objectStoreProblem(given) ??
+    groupDefaultsProblem((name) =>
+      Number(given.get(name) ?? inherited?.[name] ?? groupDefaultConfigs[name].default),
+    )
+  )
 }
 
 /** Undefined when the config may be changed while the broker runs; `forAll`: for all brokers at once. */

@@ -1,4 +1,4 @@
-// AlterConfigs: replaces all configs that are set for topics or brokers.
+// AlterConfigs: replaces all configs that are set for topics, groups or brokers.
 
 import { type ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'

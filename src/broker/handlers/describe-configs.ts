@@ -1,8 +1,9 @@
-// DescribeConfigs: the configs in force of topics and of this broker, and where each value comes from.
+// DescribeConfigs: the configs in force of topics, of groups and of this broker, and where each value comes from.
 
 import {
   configTypeIds,
   describeBrokerConfigs,
+  describeGroupConfigs,
   describeTopicConfigs,
   ConfigSource,
   type DescribedConfig,
@@ -30,8 +31,8 @@ interface Refusal {
 
 export class DescribeConfigsHandler implements ApiHandler<Request, Response> {
   readonly notes =
-    'DescribeConfigs describes topics, the responding broker (by its id) and the cluster-wide defaults (by an empty ' +
-    'name), with synonyms and documentation. Loggers, client metrics and groups have no configs.'
+    'DescribeConfigs describes topics, groups, the responding broker (by its id) and the cluster-wide defaults (by an empty ' +
+    'name), with synonyms and documentation. Loggers and client metrics have no configs.'
   readonly #services: Services
 
   constructor(services: Services) {
@@ -68,10 +69,11 @@ export class DescribeConfigsHandler implements ApiHandler<Request, Response> {
     const names =
       configurationKeys === null || configurationKeys.length === 0 ? undefined : configurationKeys
     if (resourceType === ResourceType.topic) return this.#describeTopic(resourceName, names)
+    if (resourceType === ResourceType.group) return this.#describeGroup(resourceName, names)
     if (resourceType === ResourceType.broker) return this.#describeBroker(resourceName, names)
     return {
       error: ErrorCode.INVALID_REQUEST,
-      message: `Resource type ${resourceType} has no configs; only topics (2) and brokers (4) do.`,
+      message: `Resource type ${resourceType} has no configs; only topics (2), brokers (4) and groups (32) do.`,
     }
   }
 
@@ -84,6 +86,14 @@ export class DescribeConfigsHandler implements ApiHandler<Request, Response> {
       return { error: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, message: `There is no topic ${name}.` }
     }
     return describeTopicConfigs(controller.topicConfigLayers(topic), names)
+  }
+
+  #describeGroup(id: string, names: readonly string[] | undefined): DescribedConfig[] | Refusal {
+    if (id === '') return { error: ErrorCode.INVALID_REQUEST, message: 'The group id is empty.' }
+    const { controller } = this.#services
+    const group = controller.image.groupConfigs.get(id) ?? new Map<string, string>()
+    const layers = { ...controller.brokerConfigLayers(), group }
+    return describeGroupConfigs(layers, controller.brokerConfigs(), names)
   }
 
   #describeBroker(id: string, names: readonly string[] | undefined): DescribedConfig[] | Refusal {

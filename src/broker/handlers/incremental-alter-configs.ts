@@ -1,4 +1,4 @@
-// IncrementalAlterConfigs: sets, deletes, appends to and subtracts from single configs of topics or brokers (KIP-339).
+// IncrementalAlterConfigs: sets, deletes, appends to and subtracts from single configs of topics, groups or brokers (KIP-339).
 
 import { type ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'

@@ -13,19 +13,19 @@ type Response = ResponseInputOf<typeof listConfigResources>
 
 const BROKER_LOGGER = 8
 const CLIENT_METRICS = 16
-const GROUP = 32
 const TYPES: readonly number[] = [
   ResourceType.topic,
   ResourceType.broker,
   BROKER_LOGGER,
   CLIENT_METRICS,
-  GROUP,
+  ResourceType.group,
 ]
 /** Version 0 asks for client metrics alone. */
 const TYPES_SINCE = 1
 
 export class ListConfigResourcesHandler implements ApiHandler<Request, Response> {
-  readonly notes = 'Lists topics and brokers; no other resource type has configs.'
+  readonly notes =
+    'Lists topics, brokers and the groups that have configs; no other resource type has configs.'
   readonly #services: Services
 
   constructor(services: Services) {
@@ -38,7 +38,7 @@ export class ListConfigResourcesHandler implements ApiHandler<Request, Response>
     if ([...types].some((type) => !TYPES.includes(type))) {
       return this.failed(request, ErrorCode.UNSUPPORTED_VERSION)
     }
-    const { topics, brokers } = this.#services.controller.image
+    const { topics, brokers, groupConfigs } = this.#services.controller.image
     const named = (resourceType: number, names: Iterable<string>) =>
       types.has(resourceType)
         ? [...names].map((resourceName) => ({ resourceName, resourceType }))
@@ -47,6 +47,7 @@ export class ListConfigResourcesHandler implements ApiHandler<Request, Response>
       throttleTimeMs: 0,
       errorCode: ErrorCode.NONE,
       configResources: [
+        ...named(ResourceType.group, groupConfigs.keys()),
         ...named(ResourceType.broker, brokers.keys()),
         ...named(ResourceType.topic, topics.keys()),
       ],

@@ -60,6 +60,10 @@ const VALUE_CHARACTERS_MAX = 1_000
 /** Of IncrementalAlterConfigs: set, delete, append, subtract. */
 const OPERATORS = ['=', '=', '+=', '-=']
 const DELETE = 1
+const RESOURCE_KINDS: ReadonlyMap<number, string> = new Map([
+  [ResourceType.topic, 'topic'],
+  [ResourceType.group, 'group'],
+])
 
 interface ConfigResource {
   readonly resourceType: number
@@ -92,6 +96,6 @@ function configsText({ resourceType, resourceName, configs }: ConfigsAsked): str
     const text = value === null || configOperation === DELETE ? '' : auditedConfigValue(name, value)
     return `${name}${OPERATORS[configOperation] ?? '='}${shortened(text, VALUE_CHARACTERS_MAX)}`
   })
-  const kind = resourceType === ResourceType.topic ? 'topic' : 'node'
+  const kind = RESOURCE_KINDS.get(resourceType) ?? 'node'
   return `${kind} ${resourceName === '' ? '*' : resourceName}: ${said.join(' ')}`
 }

@@ -8,7 +8,7 @@ import type { Suite } from '../suite.ts'
 
 const fixture = path.resolve(
   import.meta.dirname,
-  '../../../src/base/config/fixtures/kafka-4.3.0.tsv',
+  '../../../src/base/config/fixtures/kafka-4.4.0.tsv',
 )
 const program = path.resolve(import.meta.dirname, '../configs/Configs.java')
 

@@ -65,6 +65,7 @@ type Later =
   | 'clientQuota'
   | 'tier'
   | 'bucketLease'
+  | 'groupConfig'
 
 /** By type, so that none is forgotten. */
 const metadataRecords: {

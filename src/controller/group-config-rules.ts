@@ -1,0 +1,54 @@
+// What the controller requires of group configs beyond their table: the feature level, the group id, their number, and the name of a
+// dead-letter topic.
+
+import type { BrokerConfigs } from '../base/config/broker-configs.ts'
+import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
+import { type CommandResult, failed } from './commands.ts'
+import { levelOf, type MetadataImage } from './metadata-image.ts'
+import { topicNameProblem } from './topic-names.ts'
+
+/** Every node keeps the id in memory, and each of the group's records in the metadata log repeats it. */
+export const CONFIGURED_GROUP_ID_LENGTH_MAX = 1_000
+
+/** Why this group id can have no configs; undefined if it can. */
+export function groupResourceRefusal(
+  image: Pick<MetadataImage, 'features'>,
+  groupId: string,
+): CommandResult | undefined {
+  if (groupId === '') {
+    const text = 'The group id is empty. Set defaults for all groups with broker configs.'
+    return failed('INVALID_REQUEST', text)
+  }
+  if (groupId.length > CONFIGURED_GROUP_ID_LENGTH_MAX) {
+    const text = `The id of a group with configs can have at most ${CONFIGURED_GROUP_ID_LENGTH_MAX} characters.`
+    return failed('INVALID_REQUEST', text)
+  }
+  if (levelOf(image) >= Level.GROUP_CONFIGS) return undefined
+  const text = `The cluster cannot store group configs before ${LEVEL_FEATURE} is ${Level.GROUP_CONFIGS}: run "chronik cluster upgrade".`
+  return failed('UNSUPPORTED_VERSION', text)
+}
+
+/** `count`: the groups that have configs without the one that is to get its first. */
+export function groupCountRefusal(count: number, broker: BrokerConfigs): CommandResult | undefined {
+  const max = broker['chronik.group.configs.max']
+  if (count < max) return undefined
+  const text = `The cluster has reached its limit of ${max} groups with configs (chronik.group.configs.max).`
+  return failed('POLICY_VIOLATION', text)
+}
+
+const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
+
+/** Kafka accepts a name without the prefix, and fails only when it writes the first dead letter, which is then lost. */
+export function deadLetterNameProblem(
+  changed: readonly (readonly [name: string, text: string])[],
+  broker: BrokerConfigs,
+): string | undefined {
+  const topic = changed.find(([name]) => name === DEAD_LETTER_TOPIC)?.[1].trim() ?? ''
+  if (topic === '') return undefined
+  if (topic.startsWith('__')) return `${DEAD_LETTER_TOPIC} must not start with '__'`
+  const problem = topicNameProblem(topic)
+  if (problem !== undefined) return `${DEAD_LETTER_TOPIC}: ${problem}`
+  const prefix = broker['errors.deadletterqueue.topic.name.prefix']
+  if (topic.startsWith(prefix)) return undefined
+  return `${DEAD_LETTER_TOPIC} must start with '${prefix}', the value of the broker config ${DEAD_LETTER_TOPIC}.prefix`
+}

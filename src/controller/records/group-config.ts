@@ -1,0 +1,30 @@
+// A config of a group is set; null: it falls back to the default. The group need not exist.
+
+import { field, nullable, string } from '../../protocol/schema.ts'
+import { withConfig } from './configs.ts'
+import { define, form } from './definition.ts'
+
+export const groupConfig = define({
+  id: 25,
+  form: form('GroupConfigRecord', [
+    field('groupId', string),
+    field('name', string),
+    field('value', nullable(string)),
+  ]),
+  apply: (state, { groupId, name, value }) => {
+    const before = state.groupConfigs.get(groupId) ?? new Map<string, string>()
+    const configs = withConfig(before, name, value)
+    const groupConfigs =
+      configs.size === 0
+        ? state.groupConfigs.without(groupId)
+        : state.groupConfigs.with(groupId, configs)
+    return { ...state, groupConfigs }
+  },
+  snapshot: {
+    ofCluster: ({ groupConfigs }) =>
+      Array.from(groupConfigs).flatMap(([groupId, configs]) =>
+        Array.from(configs, ([name, value]) => ({ groupId, name, value })),
+      ),
+  },
+  changes: 'groupConfigsChanged',
+})

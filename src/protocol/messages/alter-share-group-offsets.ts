@@ -1,0 +1,35 @@
+// AlterShareGroupOffsets (key 91): sets the start offsets of a share group without members.
+
+import { api } from '../message.ts'
+import { array, field, int16, int32, int64, nullable, string, struct, uuid } from '../schema.ts'
+
+const requestPartition = struct([field('partitionIndex', int32), field('startOffset', int64)])
+
+const requestTopic = struct([
+  field('topicName', string),
+  field('partitions', array(requestPartition)),
+])
+
+const responsePartition = struct([
+  field('partitionIndex', int32),
+  field('errorCode', int16),
+  field('errorMessage', nullable(string), { default: null }),
+])
+
+const responseTopic = struct([
+  field('topicName', string),
+  field('topicId', uuid),
+  field('partitions', array(responsePartition)),
+])
+
+export const alterShareGroupOffsets = api({
+  name: 'AlterShareGroupOffsets',
+  versions: [0, 0],
+  request: struct([field('groupId', string), field('topics', array(requestTopic))]),
+  response: struct([
+    field('throttleTimeMs', int32, { default: 0 }),
+    field('errorCode', int16),
+    field('errorMessage', nullable(string), { default: null }),
+    field('responses', array(responseTopic)),
+  ]),
+})

@@ -1,0 +1,43 @@
+// DescribeShareGroupOffsets (key 90): the start offsets of share groups; null topics ask for all. 1: the lag (KIP-1226).
+
+import { api } from '../message.ts'
+import { array, field, int16, int32, int64, nullable, string, struct, uuid } from '../schema.ts'
+
+const requestTopic = struct([field('topicName', string), field('partitions', array(int32))])
+
+const requestGroup = struct([
+  field('groupId', string),
+  field('topics', nullable(array(requestTopic))),
+])
+
+const responsePartition = struct([
+  field('partitionIndex', int32),
+  field('startOffset', int64),
+  field('leaderEpoch', int32),
+  field('lag', int64, { since: 1, default: -1, ignorable: true }),
+  field('errorCode', int16),
+  field('errorMessage', nullable(string), { default: null }),
+])
+
+const responseTopic = struct([
+  field('topicName', string),
+  field('topicId', uuid),
+  field('partitions', array(responsePartition)),
+])
+
+const responseGroup = struct([
+  field('groupId', string),
+  field('topics', array(responseTopic)),
+  field('errorCode', int16),
+  field('errorMessage', nullable(string), { default: null }),
+])
+
+export const describeShareGroupOffsets = api({
+  name: 'DescribeShareGroupOffsets',
+  versions: [0, 1],
+  request: struct([field('groups', array(requestGroup))]),
+  response: struct([
+    field('throttleTimeMs', int32, { default: 0 }),
+    field('groups', array(responseGroup)),
+  ]),
+})
