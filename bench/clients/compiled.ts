@@ -1,8 +1,14 @@
-// The clients that are written in C, on librdkafka: compiled when they are missing or older than their source.
+// The benchmark's own clients, in C on librdkafka, in Java and in Go: compiled when they are missing or their source has changed.
 
-import { existsSync, mkdirSync, statSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, renameSync, statSync } from 'node:fs'
 import path from 'node:path'
-import { cacheDirectory, provide } from '../../test/compat/install.ts'
+import {
+  buildGoProgram,
+  builtFrom,
+  cacheDirectory,
+  kafkaLibraries,
+  provide,
+} from '../../test/compat/install.ts'
 import { runOk } from '../../src/chaos/processes/process.ts'
 
 /** The path of the program. */
@@ -15,5 +21,33 @@ export async function compiled(name: 'driver' | 'members'): Promise<string> {
   if (!existsSync(program) || statSync(program).mtimeMs < statSync(source).mtimeMs) {
     await runOk('cc', ['-O2', '-o', program, source, '-lrdkafka', '-lpthread'])
   }
+  return program
+}
+
+function sourcesIn(folder: string): string[] {
+  const directory = path.join(import.meta.dirname, folder)
+  return readdirSync(directory)
+    .sort()
+    .map((name) => path.join(directory, name))
+}
+
+/** The class path of the Java clients. */
+export async function compiledJava(): Promise<string> {
+  const sources = sourcesIn('java')
+  const classes = builtFrom('bench-classes', sources)
+  const libraries = path.join(kafkaLibraries, '*')
+  if (!existsSync(classes)) {
+    const staging = `${classes}.${process.pid}`
+    await runOk('javac', ['-cp', libraries, '-d', staging, ...sources])
+    renameSync(staging, classes)
+  }
+  return [classes, libraries].join(path.delimiter)
+}
+
+/** The path of the program. */
+export async function compiledGo(name: 'churn'): Promise<string> {
+  const program = builtFrom(name, sourcesIn(name))
+  const why = await buildGoProgram(path.join(import.meta.dirname, name), program)
+  if (why !== undefined) throw new Error(why)
   return program
 }

@@ -1,8 +1,10 @@
 // All workloads, in the order in which they are run.
 
+import { churn } from './churn.ts'
 import { crowd } from './crowd.ts'
 import { failing } from './failing.ts'
 import { flatOut } from './flat-out.ts'
+import { queue, transactions } from './java-programs.ts'
 import { oneByOne } from './one-by-one.ts'
 import { openLoop } from './open-loop.ts'
 import { reading } from './reading.ts'
@@ -24,4 +26,7 @@ export const workloads: readonly Workload[] = [
   ...resting,
   ...failing,
   crowd,
+  transactions,
+  churn,
+  queue,
 ]

@@ -193,7 +193,7 @@ export function goClients(): string {
   return builtFrom('go', filesIn('go'))
 }
 
-function builtFrom(what: string, sources: readonly string[]): string {
+export function builtFrom(what: string, sources: readonly string[]): string {
   const hash = createHash('sha256')
   for (const source of sources) hash.update(readFileSync(source))
   return path.join(cacheDirectory, `${what}-${hash.digest('hex').slice(0, 12)}`)
@@ -213,13 +213,17 @@ function filesIn(folder: string): string[] {
     .map((name) => path.join(directory, name))
 }
 
-async function buildGoProgram(sources: string, program: string): Promise<string | undefined> {
+/** `sources` is a folder with a Go module, relative to this file or absolute. */
+export async function buildGoProgram(
+  sources: string,
+  program: string,
+): Promise<string | undefined> {
   if (existsSync(program)) return undefined
   const noGo = await orInstall(() => works('go', ['version']), ['golang-go'])
   if (noGo !== undefined) return noGo
   const staging = `${program}.${process.pid}`
   const build = ['build', '-trimpath', '-o', staging, '.']
-  const done = await run('go', build, { cwd: path.join(here, sources), timeoutMs: 600_000 })
+  const done = await run('go', build, { cwd: path.resolve(here, sources), timeoutMs: 600_000 })
   if (done.code !== 0) return `${sources} could not be built:\n${done.stderr}`
   renameSync(staging, program)
   return undefined
