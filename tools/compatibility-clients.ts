@@ -22,10 +22,10 @@ export const clients: readonly ClientRow[] = [
   { name: 'kafka-python', version: '2.0.2', runs: library },
   { name: 'kafkajs', version: '2.2.4', runs: library },
   { name: '@platformatic/kafka', version: '2.12.1', runs: library },
-  { name: 'Java kafka-clients', version: '4.3.0', runs: library },
+  { name: 'Java kafka-clients', version: '4.4.0', runs: library },
   {
     name: "Kafka's own tools",
-    version: '4.3.0',
+    version: '4.4.0',
     runs:
       'TopicCommand, ConfigCommand, ConsoleProducer, ConsoleConsumer, ProducerPerformance, ConsumerPerformance, ' +
       'VerifiableProducer, VerifiableConsumer, GetOffsetShell, ConsumerGroupCommand, LogDirsCommand, ' +

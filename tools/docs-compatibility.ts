@@ -51,7 +51,7 @@ function anything(): Parameters<typeof servedApis>[0] {
 }
 
 const intro = [
-  'Chronik implements the wire protocol of Apache Kafka 4.3. Chronik advertises only the APIs that it implements completely, in',
+  'Chronik implements the wire protocol of Apache Kafka 4.4. Chronik advertises only the APIs that it implements completely, in',
   'exactly the versions below. A request for an unsupported API or version closes the connection, as in Kafka. Segments and committed',
   'offsets are stored in Kafka’s formats, so Kafka’s `DumpLogSegments` can read them.',
 ].join('\n')

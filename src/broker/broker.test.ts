@@ -21,7 +21,7 @@ test('ApiVersions lists what is served; an unknown version is answered in versio
   const rig = await rigFor(t)
   const client = await rig.connect()
   const software = { clientSoftwareName: 'test', clientSoftwareVersion: '1.0' }
-  for (const version of [0, 1, 2, 3, 4]) {
+  for (const version of [0, 1, 2, 3, 4, 5]) {
     const answer = await client.send(APIS.ApiVersions, version, software)
     assert.equal(answer.errorCode, ErrorCode.NONE)
     assert.equal(answer.apiKeys.length, Object.keys(APIS).length)
@@ -33,12 +33,22 @@ test('ApiVersions lists what is served; an unknown version is answered in versio
   const bad = { clientSoftwareName: '-', clientSoftwareVersion: '1.0' }
   const refused = await client.send(APIS.ApiVersions, 3, bad)
   assert.equal(refused.errorCode, ErrorCode.INVALID_REQUEST)
+  const { clusterId } = rig.controller.image
+  for (const [expected, errorCode] of [
+    [{ clusterId, nodeId: 1 }, ErrorCode.NONE],
+    [{ clusterId, nodeId: 2 }, ErrorCode.REBOOTSTRAP_REQUIRED],
+    [{ clusterId: 'another', nodeId: 1 }, ErrorCode.REBOOTSTRAP_REQUIRED],
+    [{ clusterId }, ErrorCode.INVALID_REQUEST],
+  ] as const) {
+    const answer = await client.send(APIS.ApiVersions, 5, { ...software, ...expected })
+    assert.equal(answer.errorCode, errorCode)
+  }
   // Key 18, version 99, correlation id 7, no client id, no tagged fields, and a body that nobody can read.
   const unknown = Buffer.from('0012006300000007ffff00dead', 'hex')
   client.write(Buffer.concat([Buffer.from([0, 0, 0, unknown.length]), unknown]))
   const frame = Buffer.from(await client.nextFrame(7))
-  // Correlation id, error 35, one api: 18 from 0 to 4.
-  assert.equal(frame.toString('hex'), '00000007' + '0023' + '00000001' + '001200000004')
+  // Correlation id, error 35, one api: 18 from 0 to 5.
+  assert.equal(frame.toString('hex'), '00000007' + '0023' + '00000001' + '001200000005')
 })
 
 test('what is produced in any version is fetched in any version', async (t) => {

@@ -105,7 +105,7 @@ function leaveOut(key: string, text: string, file: string, notes: Notes): void {
         'correct the name (docs/configuration.md lists all), or remove the line',
     )
   }
-  notes.add(key, 'neither Kafka 4.3 nor this node has such a setting')
+  notes.add(key, 'neither Kafka 4.4 nor this node has such a setting')
 }
 
 type Given = ReadonlyMap<string, string>

@@ -1,4 +1,4 @@
-// ApiVersions: which APIs and versions this node serves (KIP-35, KIP-511, KIP-584).
+// ApiVersions: which APIs and versions this node serves (KIP-35, KIP-511, KIP-584, KIP-1242).
 
 import { LEVEL_FEATURE } from '../../base/format-level.ts'
 import { kafkaFeaturesAt } from '../../base/kafka-features.ts'
@@ -28,12 +28,16 @@ export class ApiVersionsHandler implements ApiHandler<Request, Response> {
   readonly notes =
     'ApiVersions reports the active feature level and the levels that the node supports as `chronik.version`. ' +
     "Kafka's `transaction.version`, `group.version` and `share.version` follow from that level. An unsupported request " +
-    'version gets a version 0 response with UNSUPPORTED_VERSION (35). The client software name is validated.'
-  readonly #services: Pick<Services, 'controller'>
+    'version gets a version 0 response with UNSUPPORTED_VERSION (35). The client software name is validated. A client that expects ' +
+    'another cluster or node at this address gets REBOOTSTRAP_REQUIRED.'
+  readonly #services: Pick<Services, 'controller' | 'cluster'>
   /** Called at the first request: the table that lists this handler is complete by then. */
   readonly #advertised: () => readonly AdvertisedApi[]
 
-  constructor(services: Pick<Services, 'controller'>, advertised: () => readonly AdvertisedApi[]) {
+  constructor(
+    services: Pick<Services, 'controller' | 'cluster'>,
+    advertised: () => readonly AdvertisedApi[],
+  ) {
     this.#services = services
     this.#advertised = advertised
   }
@@ -55,6 +59,15 @@ export class ApiVersionsHandler implements ApiHandler<Request, Response> {
       }
     }
     const { image, knownLevels } = this.#services.controller
+    const { clusterId, nodeId } = request
+    if ((clusterId === null) !== (nodeId === -1))
+      return this.#refused(ErrorCode.INVALID_REQUEST, [])
+    if (
+      clusterId !== null &&
+      (clusterId !== image.clusterId || nodeId !== this.#services.cluster.nodeId)
+    ) {
+      return this.#refused(ErrorCode.REBOOTSTRAP_REQUIRED, [])
+    }
     const level = levelOf(image)
     const stored = [...image.features]
       .filter(([name, version]) => version > 0 && name !== LEVEL_FEATURE)

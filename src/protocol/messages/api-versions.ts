@@ -1,9 +1,10 @@
 // ApiVersions (key 18): which APIs and versions the node speaks. Its response never has a flexible
 // header, and a version that the node does not know is answered with a version 0 body (KIP-511). 3:
-// client software and features; 4: a feature's lowest version may be 0.
+// client software and features; 4: a feature's lowest version may be 0; 5: the client may name the cluster and node that it
+// expects (KIP-1242).
 
 import { api } from '../message.ts'
-import { array, bool, field, int16, int32, int64, string, struct } from '../schema.ts'
+import { array, bool, field, int16, int32, int64, nullable, string, struct } from '../schema.ts'
 
 const apiVersion = struct([
   field('apiKey', int16),
@@ -25,10 +26,12 @@ const finalizedFeatureKey = struct([
 
 export const apiVersions = api({
   name: 'ApiVersions',
-  versions: [0, 4],
+  versions: [0, 5],
   request: struct([
     field('clientSoftwareName', string, { since: 3, ignorable: true }),
     field('clientSoftwareVersion', string, { since: 3, ignorable: true }),
+    field('clusterId', nullable(string), { since: 5, default: null, ignorable: true }),
+    field('nodeId', int32, { since: 5, default: -1, ignorable: true }),
   ]),
   response: struct([
     field('errorCode', int16),

@@ -1,13 +1,17 @@
-// DeleteGroups (key 42): deletes groups without members, with their offsets.
+// DeleteGroups (key 42): deletes groups without members, with their offsets. 3: an error message.
 
 import { api } from '../message.ts'
-import { array, field, int16, int32, string, struct } from '../schema.ts'
+import { array, field, int16, int32, nullable, string, struct } from '../schema.ts'
 
-const deletableGroupResult = struct([field('groupId', string), field('errorCode', int16)])
+const deletableGroupResult = struct([
+  field('groupId', string),
+  field('errorCode', int16),
+  field('errorMessage', nullable(string), { since: 3, default: null, ignorable: true }),
+])
 
 export const deleteGroups = api({
   name: 'DeleteGroups',
-  versions: [0, 2],
+  versions: [0, 3],
   request: struct([field('groupsNames', array(string))]),
   response: struct([
     field('throttleTimeMs', int32, { default: 0 }),

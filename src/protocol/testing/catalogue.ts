@@ -8,6 +8,7 @@ import {
 } from '../persisted/consumer-protocol.ts'
 import { groupMetadataKey, groupMetadataValue } from '../persisted/group-metadata.ts'
 import { offsetCommitKey, offsetCommitValue } from '../persisted/offset-commit.ts'
+import { SHARE_GROUP_RECORDS } from '../persisted/share-group.ts'
 
 export const MESSAGES: readonly MessageFormat<unknown, unknown>[] = [
   ...Object.values(APIS).flatMap((api): MessageFormat<unknown, unknown>[] => [
@@ -20,6 +21,7 @@ export const MESSAGES: readonly MessageFormat<unknown, unknown>[] = [
   groupMetadataValue,
   offsetCommitKey,
   offsetCommitValue,
+  ...SHARE_GROUP_RECORDS,
 ]
 
 export function versionsOf(message: MessageFormat<unknown, unknown>): readonly number[] {

@@ -40,7 +40,9 @@ public class Oracle {
             for (String candidate : new String[] {
                 "org.apache.kafka.common.message." + name + "Data",
                 "org.apache.kafka.common.message." + name,
-                "org.apache.kafka.coordinator.group.generated." + name
+                "org.apache.kafka.coordinator.group.generated." + name,
+                "org.apache.kafka.coordinator.transaction.generated." + name,
+                "org.apache.kafka.coordinator.share.generated." + name
             }) {
                 try {
                     Class<?> type = Class.forName(candidate);

@@ -1,17 +1,13 @@
 // Runs `Oracle.java` on Kafka's jars and talks to it line by line.
 
 import assert from 'node:assert/strict'
-import { execFile, spawn, type ChildProcessWithoutNullStreams } from 'node:child_process'
-import { createHash } from 'node:crypto'
-import { existsSync } from 'node:fs'
-import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises'
+import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process'
+import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { promisify } from 'node:util'
+import { kafkaLibraries, provide } from '../install.ts'
 
 const HERE = import.meta.dirname
-const ROOT = join(HERE, '../../..')
-const CACHE = join(ROOT, '.cache')
 
 export interface KafkaApi {
   readonly key: number
@@ -31,35 +27,6 @@ export interface KafkaError {
 interface Waiting {
   readonly resolve: (line: string) => void
   readonly reject: (error: Error) => void
-}
-
-/** The jars that pom.xml names, kept under .cache/ for as long as the pom stays the same. */
-async function resolveJars(): Promise<string> {
-  const pom = join(HERE, 'pom.xml')
-  const hash = createHash('sha256')
-    .update(await readFile(pom))
-    .digest('hex')
-    .slice(0, 12)
-  const folder = join(CACHE, 'codec-oracle', hash)
-  if (existsSync(folder)) return folder
-  const partial = `${folder}.partial`
-  await rm(partial, { recursive: true, force: true })
-  await mkdir(partial, { recursive: true })
-  const settings = [`-Dmaven.repo.local=${join(CACHE, 'm2')}`, `-DoutputDirectory=${partial}`]
-  try {
-    await promisify(execFile)('mvn', [
-      '-q',
-      '-B',
-      '-f',
-      pom,
-      ...settings,
-      'dependency:copy-dependencies',
-    ])
-  } catch (cause) {
-    throw new Error("Kafka's jars could not be fetched; this needs Maven and Java 17", { cause })
-  }
-  await rename(partial, folder)
-  return folder
 }
 
 export class Oracle {
@@ -83,11 +50,12 @@ export class Oracle {
   }
 
   static async start(): Promise<Oracle> {
-    const folder = await resolveJars()
-    const jars = await readdir(folder)
+    const missing = await provide('java')
+    if (missing !== undefined) throw new Error(`the oracle needs Java and Kafka's jars: ${missing}`)
+    const jars = await readdir(kafkaLibraries)
     const clients = jars.find((jar) => jar.startsWith('kafka-clients-'))
-    assert.ok(clients, `no kafka-clients in ${folder}`)
-    const classPath = jars.map((jar) => join(folder, jar)).join(':')
+    assert.ok(clients, `no kafka-clients in ${kafkaLibraries}`)
+    const classPath = join(kafkaLibraries, '*')
     const process = spawn('java', ['-cp', classPath, join(HERE, 'Oracle.java')])
     return new Oracle(process, clients.slice('kafka-clients-'.length, -'.jar'.length))
   }

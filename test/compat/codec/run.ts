@@ -3,7 +3,7 @@
 //   what we write for a value  = what Kafka writes for it, byte for byte
 //   what we read from those bytes = the value = what Kafka reads from our bytes
 //
-//   node test/compat/codec/run.ts [--cases 50] [--seed 1] [--only ProduceRequest] [--write-fixtures]
+//   node test/compat/codec/run.ts [--cases 50] [--seed 1] [--only ProduceRequest]… [--write-fixtures]
 //
 // Needs Java 17 and Maven; Kafka's jars are kept under .cache/. `--write-fixtures` writes the golden vectors that
 // `npm test` checks without Java.
@@ -34,7 +34,7 @@ type AnyMessage = MessageFormat<unknown, unknown>
 /** The version under which Kafka has the layout; undefined where it has none. */
 function kafkaVersion(message: AnyMessage, version: number): number | undefined {
   // The int16 before the key of a coordinator record is its type; Kafka's schema of each type has one version, 0.
-  if (message.name === 'OffsetCommitKey' || message.name === 'GroupMetadataKey') return 0
+  if (message.name.endsWith('Key')) return 0
   // Removed in Kafka 4.0; advertised only to be refused.
   if (message.name.startsWith('Produce') && version < 3) return undefined
   return version
@@ -119,7 +119,7 @@ async function main(): Promise<void> {
     options: {
       cases: { type: 'string', default: '50' },
       seed: { type: 'string', default: '1' },
-      only: { type: 'string' },
+      only: { type: 'string', multiple: true },
       'write-fixtures': { type: 'boolean', default: false },
     },
   })
@@ -132,7 +132,7 @@ async function main(): Promise<void> {
     let pairs = 0
     let cases = 0
     for (const message of MESSAGES) {
-      if (values.only !== undefined && values.only !== message.name) continue
+      if (values.only !== undefined && !values.only.includes(message.name)) continue
       const vectors = await compareMessage(oracle, message, options)
       pairs += versionsOf(message).length
       cases += vectors.length
