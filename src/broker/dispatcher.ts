@@ -55,6 +55,7 @@ interface Listening {
   readonly authorizer: Authorizer
   readonly log: Logger
   readonly respond: (answer: Answer) => void
+  readonly onAccepted?: (() => void) | undefined
   /** Told each error in the response. */
   readonly onError: ((code: number) => void) | undefined
 }
@@ -97,6 +98,9 @@ export interface RequestOrigin extends Pick<
   RequestContext,
   'principal' | 'listener' | 'clientHost' | 'login' | 'keepsComing' | 'onConnectionClosed'
 > {
+  readonly connectedAtMs?: number
+  /** Called when a request that was not accepted at its start is accepted, ahead of its answer. */
+  readonly onAccepted?: (() => void) | undefined
   /** When the request was here, by the monotonic clock. */
   readonly arrivedMs: number
   /** Undefined: it is held to no quotas. */
@@ -142,7 +146,7 @@ export function served<Request, Response>(
     advertisedMinVersion: api.minVersion,
     needs,
     examine: (beginning, version) => void api.request.read(beginning, version),
-    start(context, correlationId, body, { authorizer, log, respond, onError }) {
+    start(context, correlationId, body, { authorizer, log, respond, onAccepted, onError }) {
       const { version, charge } = context
       const request = api.request.read(body, version)
       const encode = (outcome: Outcome<Response>): Answer => {
@@ -185,7 +189,13 @@ export function served<Request, Response>(
         const complete = (outcome: Outcome<Response>): void => respond(answer(outcome))
         const failed = (error: unknown): void => respond(fail(error))
         if (accepted) handled.onceCompleted(complete, failed)
-        else void handled.then(complete, failed)
+        else {
+          void handled.then((late) => {
+            if (!(late instanceof Accepted)) return complete(late)
+            late.onceCompleted(complete, failed)
+            return onAccepted?.()
+          }, failed)
+        }
         return { answer: undefined, accepted }
       } catch (error) {
         return { answer: fail(error), accepted: true }
@@ -290,6 +300,7 @@ export class Dispatcher {
       clientHost: from.clientHost,
       login: from.login,
       charge: from.limits?.charge(clientId, header.apiKey === PRODUCE_KEY ? frame.length : 0),
+      connectedAtMs: from.connectedAtMs ?? 0,
       keepsComing: from.keepsComing,
       onConnectionClosed: from.onConnectionClosed,
     }
@@ -300,6 +311,7 @@ export class Dispatcher {
       authorizer: this.#authorizer,
       log: this.#log,
       respond,
+      onAccepted: from.onAccepted,
       onError: counted?.onError,
     }
     const { answer, accepted } = served.start(

@@ -27,8 +27,14 @@ export class Accepted<Response> {
   }
 }
 
-/** A plain promise is accepted only when it is completed, as Kafka handles the requests of one connection. */
-export type Handled<Response> = Outcome<Response> | Promise<Outcome<Response>> | Accepted<Response>
+/**
+ * A promise is accepted only when it resolves, as Kafka handles the requests of one connection. It may resolve with `Accepted`, for a
+ * request that has to wait before it takes its place.
+ */
+export type Handled<Response> =
+  | Outcome<Response>
+  | Promise<Outcome<Response> | Accepted<Response>>
+  | Accepted<Response>
 
 /** Who asks, and how. */
 export interface RequestContext extends Asker {
@@ -41,6 +47,8 @@ export interface RequestContext extends Asker {
   readonly login: Login | undefined
   /** What it uses of the client's quotas; undefined where it has none. */
   readonly charge: RequestCharge | undefined
+  /** When the connection was accepted, by the monotonic clock. */
+  readonly connectedAtMs: number
   /** Whether the client has come again and again for seconds, though it was told to ask another node. */
   readonly keepsComing: () => boolean
   /** Calls back once if the connection closes; returns the function that takes the callback off again. */

@@ -65,6 +65,10 @@ export interface UnendedTransaction {
   readonly producerId: number
   readonly producerEpoch: number
   readonly firstOffset: number
+  /** The offset after its last batch so far. */
+  readonly endOffset: number
+  /** The partition's leader epoch when the transaction was listed. */
+  readonly leaderEpoch: number
 }
 
 /** A partition, on its leader. None of the promises rejects. */
@@ -79,8 +83,8 @@ export interface TransactionParticipant {
   unendedTransactions(): readonly UnendedTransaction[]
   /**
    * Aborts exactly this transaction, which no coordinator holds, with a marker of the producer's present epoch and coordinator epoch.
-   * NONE once that is committed. INVALID_TXN_STATE, and nothing is written, unless the producer's open transaction still has this epoch
-   * and first offset.
+   * NONE once that is committed. INVALID_TXN_STATE, and nothing is written, unless the transaction is still exactly as it was listed:
+   * a version 1 producer may have begun its next transaction, in the same epoch, since.
    */
   abortOrphan(transaction: UnendedTransaction): Promise<ErrorCode>
 }
