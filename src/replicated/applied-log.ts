@@ -143,11 +143,15 @@ export class AppliedLog<Entry> {
    * Appends one batch that encodes the entries. They are applied when it commits, before `committed` resolves. Only while
    * serving: what was decided against the state of another epoch must not get in.
    */
-  propose(entries: readonly Entry[], batch: Uint8Array): ProposeResult {
+  propose(
+    entries: readonly Entry[],
+    batch: Uint8Array,
+    writer: Pick<ReplicatedLog, 'append'> = this.log,
+  ): ProposeResult {
     if (this.#serving === undefined) return { kind: 'rejected', reason: 'not-leader' }
     // Commit may be told from within the append; the batch must be known as pending by then.
     this.#proposing = true
-    const result = this.log.append(batch, { expectedEpoch: this.#serving })
+    const result = writer.append(batch, { expectedEpoch: this.#serving })
     this.#proposing = false
     if (result.kind === 'rejected') return result
     const end = result.end.offset

@@ -165,3 +165,24 @@ test('R10: a log that begins anew leaves nothing of what was applied', async () 
   await time.settle()
   assert.deepEqual(words, [])
 })
+
+test('a decision can wait for the pending writes of its key, or of the shard', async () => {
+  const log = new ReplicatedLogDouble()
+  const { shard, time, words } = shardOver(log)
+  log.autoCommit = false
+  const offsets = [shard.append(['a', 'b'], { key: 'k' }), shard.append(['c'])]
+  assert.deepEqual(
+    offsets.map(({ baseOffset }) => baseOffset),
+    [0, 2],
+  )
+  assert.equal(shard.pendingWrite('other'), undefined)
+  assert.equal(errorName(await shard.flushed('other')), 'NONE')
+  const late = shard.flushed('k')
+  await time.advance(5_000)
+  assert.equal(errorName(await late), 'COORDINATOR_NOT_AVAILABLE')
+  const waits = [shard.pendingWrite('k'), shard.flushed()]
+  assert.notEqual(waits[0], undefined, 'a write is pending beyond its timeout')
+  log.commit()
+  assert.deepEqual(await Promise.all(waits), [undefined, 0])
+  assert.deepEqual([words, shard.pendingWrite('k')], [['a', 'b', 'c'], undefined])
+})

@@ -5,7 +5,8 @@ import type { Env } from '../env/env.ts'
 import { TIMER_MS_MAX, type Timer } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ProtocolError } from '../protocol/errors.ts'
-import { buildBatch } from '../records/build.ts'
+import { NO_PRODUCER_ID, NO_SEQUENCE } from '../records/batch-header.ts'
+import { type BatchOptions, buildBatch } from '../records/build.ts'
 import type { LogRecord } from '../records/read.ts'
 import { AppliedLog } from './applied-log.ts'
 import { CommitDeadlines } from './commit-deadlines.ts'
@@ -14,8 +15,21 @@ import {
   coordinatorRejectionCode,
   unknownErrorCode,
 } from './coordinator-errors.ts'
-import { readRecordBatches } from './record-batches.ts'
-import type { ReplicatedLog } from './replicated-log.ts'
+import { readRecordBatches, type RecordBatch } from './record-batches.ts'
+import type { CommitOutcome, ReplicatedLog } from './replicated-log.ts'
+
+/** Where an entry lies in the log. */
+export interface RecordContext {
+  readonly offset: number
+  readonly timestampMs: number
+  /** The producer whose transaction the record belongs to; -1 outside transactions. */
+  readonly producerId: number
+}
+
+export interface TransactionEnd {
+  readonly producerId: number
+  readonly committed: boolean
+}
 
 /** None of these may throw, but for `decode`. */
 export interface CoordinatorState<Entry> {
@@ -23,7 +37,9 @@ export interface CoordinatorState<Entry> {
   /** Undefined: a kind that is not known here. Throws ProtocolError where the record makes no sense. */
   decode(record: LogRecord): Entry | undefined
   /** The entry is committed. This happens on every replica alike. */
-  apply(entry: Entry): void
+  apply(entry: Entry, context: RecordContext): void
+  /** A transaction marker is committed. It ends whatever its producer has open, which may be nothing. */
+  endTransaction?(end: TransactionEnd): void
   /** Everything that was applied is to be forgotten: the log is read again from its start. */
   clear(): void
   /** This node answers for the state from now on. Everything that earlier leaders committed is applied. */
@@ -40,11 +56,32 @@ export interface CoordinatorShardOptions<Entry> {
   readonly commitTimeoutMs: () => number
 }
 
+export interface AppendOptions {
+  /** What the entries belong to, such as a group id; see `pendingWrite` and `flushed`. */
+  readonly key?: string
+  /** The entries are part of this producer's transaction. */
+  readonly transaction?: {
+    readonly producerId: number
+    readonly producerEpoch: number
+    /** Appends the batch to the shard's log, and opens the transaction in the partition's producer state. */
+    readonly writer: Pick<ReplicatedLog, 'append'>
+  }
+}
+
 export interface CoordinatorWrite {
   readonly accepted: boolean
+  /** Of the first entry, in the leader epoch `serving`; -1 if the write was refused. */
+  readonly baseOffset: number
   /** What the client is told, in time. */
   readonly settled: Promise<ErrorCode>
   /** Resolves when the entries are applied, or this node no longer knows whether they will be. */
+  readonly ended: Promise<void>
+}
+
+type Replayed<Entry> = (RecordContext & { readonly entry: Entry }) | TransactionEnd
+
+interface PendingWrite {
+  readonly committed: Promise<CommitOutcome>
   readonly ended: Promise<void>
 }
 
@@ -55,29 +92,39 @@ const PIECE_ENTRIES_MAX = 1000
 
 export class CoordinatorShard<Entry> {
   readonly #options: CoordinatorShardOptions<Entry>
-  readonly #applied: AppliedLog<Entry>
+  readonly #applied: AppliedLog<Replayed<Entry>>
   readonly #deadlines: CommitDeadlines
   readonly #timers = new Set<Timer>()
+  /** The last write of each key, and of the shard, until it has ended. Writes commit in order. */
+  readonly #lastWrites = new Map<string, PendingWrite>()
+  #lastWrite: PendingWrite | undefined
 
   constructor(options: CoordinatorShardOptions<Entry>) {
     const { env, log, state } = options
     this.#options = options
     this.#deadlines = new CommitDeadlines(env.clock, env.timers)
-    this.#applied = new AppliedLog<Entry>({
+    this.#applied = new AppliedLog<Replayed<Entry>>({
       log,
       env,
       handlers: {
         decode: (batches) =>
-          readRecordBatches(batches).map(({ records, next }) => ({
-            entries: records.flatMap((record) => this.#decode(record) ?? []),
-            next,
+          readRecordBatches(batches).map((batch) => ({
+            entries: this.#decodeBatch(batch),
+            next: batch.next,
           })),
-        apply: (entries) => entries.forEach((entry) => state.apply(entry)),
+        apply: (entries) => {
+          for (const replayed of entries) {
+            if ('entry' in replayed) state.apply(replayed.entry, replayed)
+            else state.endTransaction?.(replayed)
+          }
+        },
         onBegunAnew: () => state.clear(),
         onServing: () => state.serve(),
         onResigned: () => {
           for (const timer of this.#timers) timer.cancel()
           this.#timers.clear()
+          this.#lastWrites.clear()
+          this.#lastWrite = undefined
           state.resign()
         },
       },
@@ -116,17 +163,52 @@ export class CoordinatorShard<Entry> {
   }
 
   /** Writes all of the entries or none. They are applied before a client hears of success. */
-  append(entries: readonly Entry[]): CoordinatorWrite {
-    const { env, state, commitTimeoutMs } = this.#options
+  append(entries: readonly Entry[], options: AppendOptions = {}): CoordinatorWrite {
+    const { env, log, state } = this.#options
     const timestampMs = env.clock.nowMs()
-    const batch = buildBatch(entries.map((entry) => ({ ...state.encode(entry), timestampMs })))
+    const records = entries.map((entry) => ({ ...state.encode(entry), timestampMs }))
+    const batch = buildBatch(records, batchOptionsOf(options))
     if (batch.length > BATCH_BYTES_MAX) return refused(ErrorCode.UNKNOWN_SERVER_ERROR)
-    const result = this.#applied.propose(entries, batch)
+    // Known before the append, which may commit and apply the batch at once.
+    const baseOffset = log.logEnd.offset
+    const producerId = options.transaction?.producerId ?? NO_PRODUCER_ID
+    const result = this.#applied.propose(
+      entries.map((entry, i) => ({ entry, offset: baseOffset + i, timestampMs, producerId })),
+      batch,
+      options.transaction?.writer,
+    )
     if (result.kind === 'rejected') return refused(coordinatorRejectionCode(result.reason))
-    const settled = this.#deadlines
-      .within(result.committed, commitTimeoutMs())
-      .then(outcomeErrorCode)
-    return { accepted: true, settled, ended: result.committed.then(() => undefined) }
+    const { ended } = this.#track(result.committed, options.key)
+    return { accepted: true, baseOffset, settled: this.#inTime(result.committed), ended }
+  }
+
+  /** Resolves when the key's writes have ended; undefined if it has none. Another waiter may write first, so ask again afterwards. */
+  pendingWrite(key: string): Promise<void> | undefined {
+    return this.#lastWrites.get(key)?.ended
+  }
+
+  /**
+   * Resolves with 0 when all writes so far (of the key, if one is given) are committed and applied. A response that was decided against
+   * pending writes must wait for this, even if it wrote nothing itself.
+   */
+  flushed(key?: string): Promise<ErrorCode> {
+    const last = key === undefined ? this.#lastWrite : this.#lastWrites.get(key)
+    return last === undefined ? Promise.resolve(this.unavailable) : this.#inTime(last.committed)
+  }
+
+  #inTime(committed: Promise<CommitOutcome>): Promise<ErrorCode> {
+    return this.#deadlines.within(committed, this.#options.commitTimeoutMs()).then(outcomeErrorCode)
+  }
+
+  #track(committed: Promise<CommitOutcome>, key: string | undefined): PendingWrite {
+    const ended = committed.then(() => {
+      if (this.#lastWrite === write) this.#lastWrite = undefined
+      if (key !== undefined && this.#lastWrites.get(key) === write) this.#lastWrites.delete(key)
+    })
+    const write: PendingWrite = { committed, ended }
+    this.#lastWrite = write
+    if (key !== undefined) this.#lastWrites.set(key, write)
+    return write
   }
 
   /** For what no client waits for. False when not all were accepted: the caller is to find what is left again later. */
@@ -165,6 +247,15 @@ export class CoordinatorShard<Entry> {
     })
   }
 
+  #decodeBatch({ records, producerId, marker }: RecordBatch): Replayed<Entry>[] {
+    if (marker !== undefined) return [{ producerId, committed: marker === 'commit' }]
+    return records.flatMap((record) => {
+      const entry = this.#decode(record)
+      const { offset, timestampMs } = record
+      return entry === undefined ? [] : [{ entry, offset, timestampMs, producerId }]
+    })
+  }
+
   /**
    * Clients may write to these topics as to any other (Kafka lets its admin client do so), so a record that makes no sense is
    * no damage of the node's own, and must not keep it from serving all the others.
@@ -186,5 +277,13 @@ export class CoordinatorShard<Entry> {
 }
 
 function refused(errorCode: ErrorCode): CoordinatorWrite {
-  return { accepted: false, settled: Promise.resolve(errorCode), ended: Promise.resolve() }
+  const settled = Promise.resolve(errorCode)
+  return { accepted: false, baseOffset: -1, settled, ended: Promise.resolve() }
+}
+
+/** As in Kafka, a coordinator's transactional batch has no sequence: the coordinator never sends it twice. */
+function batchOptionsOf({ transaction }: AppendOptions): BatchOptions {
+  if (transaction === undefined) return {}
+  const { producerId, producerEpoch } = transaction
+  return { transactional: true, producer: { producerId, producerEpoch, baseSequence: NO_SEQUENCE } }
 }
