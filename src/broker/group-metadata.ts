@@ -1,7 +1,7 @@
 // What the group coordinator asks of the cluster's metadata.
 
 import type { MetadataView } from '../controller/metadata-view.ts'
-import { logIdOf, OFFSETS_TOPIC } from '../controller/metadata-image.ts'
+import { levelOf, logIdOf, OFFSETS_TOPIC } from '../controller/metadata-image.ts'
 import type { GroupMetadataPort } from '../groups/group-api.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
@@ -12,6 +12,7 @@ export function groupMetadata(
   host: Pick<LogHost, 'leaderOf'>,
 ): GroupMetadataPort {
   const topic = (name: string) => controller.image.topics.get(name)
+  let changed = controller.image
   return {
     offsetsPartitionCount: () => topic(OFFSETS_TOPIC)?.partitions.length,
     createOffsetsTopic: async () => {
@@ -27,6 +28,15 @@ export function groupMetadata(
     hasController: () => controller.controllerId !== undefined,
     caughtUp: inRounds(async () => (await controller.catchUp()).errorCode === ErrorCode.NONE),
     topicId: (name) => topic(name)?.id ?? ZERO_UUID,
+    topicNames: () => controller.image.topics.keys(),
+    topicsVersion: () => {
+      const { image } = controller
+      const isSame = image.topics === changed.topics && image.accessRules === changed.accessRules
+      if (!isSame) changed = image
+      return changed.offset
+    },
+    level: () => levelOf(controller.image),
+    groupConfigs: (groupId) => controller.groupConfigs(groupId),
   }
 }
 

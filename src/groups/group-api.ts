@@ -2,6 +2,7 @@
 // in the protocol's own types; a response fits the version that the context names.
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
+import type { GroupConfigs } from '../base/config/group-configs.ts'
 import type { Env } from '../env/env.ts'
 import type { ErrorCode } from '../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../protocol/message.ts'
@@ -16,6 +17,8 @@ import type { offsetDelete } from '../protocol/messages/offset-delete.ts'
 import type { offsetFetch } from '../protocol/messages/offset-fetch.ts'
 import type { syncGroup } from '../protocol/messages/sync-group.ts'
 import type { ReplicatedLog } from '../replicated/replicated-log.ts'
+import type { Route } from '../replicated/shard-router.ts'
+import type { GroupShard } from './group-shard.ts'
 
 export interface GroupRequestContext {
   /** '' when the client gave none. */
@@ -97,6 +100,8 @@ export interface GroupCoordinatorControl {
     /** -1 on an error. */
     readonly partition: number
   }>
+  /** The shard that coordinates the group on this node. The APIs of heartbeat-based groups work on its `host`. */
+  route(groupId: string): Route<GroupShard>
   close(): void
 }
 
@@ -117,6 +122,12 @@ export interface GroupMetadataPort {
   caughtUp(): Promise<boolean>
   /** Of a topic that exists; 16 zero bytes as text otherwise. */
   topicId(topic: string): string
+  topicNames(): Iterable<string>
+  /** Rises whenever topics or ACLs have changed. */
+  topicsVersion(): number
+  /** The cluster's active feature level. */
+  level(): number
+  groupConfigs(groupId: string): GroupConfigs
 }
 
 export interface GroupCoordinatorOptions {

@@ -1,12 +1,13 @@
-// The coordinator of classic consumer groups: finds each group's shard, and fits requests and responses to their versions.
+// The coordinator of groups: finds each group's shard, and fits requests and responses to their versions.
 
 import { BoundLog } from '../env/bound-log.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { ReplicatedLog } from '../replicated/replicated-log.ts'
 import { type Route, ShardRouter } from '../replicated/shard-router.ts'
-import { type ClassicGroup, failedJoin, failedSync } from './classic-group.ts'
+import { ClassicGroup, failedJoin, failedSync } from './classic/classic-group.ts'
+import { describeClassicGroup, type GroupDescription } from './classic/describe.ts'
 import type { CommittedEntry, IsGone } from './committed-offsets.ts'
-import { describeClassicGroup, type GroupDescription, listed } from './describe.ts'
+import type { Group } from './group.ts'
 import type {
   DeleteGroupsRequest,
   DeleteGroupsResponse,
@@ -94,13 +95,13 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
 
   /** The groups that this node coordinates, and what they have committed. */
   *coordinated(): Iterable<{
-    readonly group: ClassicGroup
+    readonly group: Group
     readonly committed: Iterable<CommittedEntry>
   }> {
     for (const shard of this.#shards.all()) {
       if (shard.unavailable !== ErrorCode.NONE) continue
-      for (const group of shard.groups()) {
-        yield { group, committed: shard.allCommitted(group.groupId) }
+      for (const group of shard.host.groups.values()) {
+        yield { group, committed: shard.offsets.committed.of(group.groupId) }
       }
     }
   }
@@ -111,6 +112,11 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
 
   findCoordinator(groupId: string): ReturnType<GroupCoordinatorControl['findCoordinator']> {
     return this.#shards.find(groupId)
+  }
+
+  route(groupId: string): Route<GroupShard> {
+    if (groupId !== '') return this.#shards.route(groupId)
+    return { shard: undefined, errorCode: ErrorCode.INVALID_GROUP_ID }
   }
 
   async joinGroup(
@@ -135,37 +141,36 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
       return fail(ErrorCode.INVALID_SESSION_TIMEOUT)
     }
     const { shard, errorCode } = this.#shards.route(request.groupId)
-    return shard === undefined ? fail(errorCode) : shard.join(request, context)
+    return shard?.classicProtocol(request.groupId).join(request, context) ?? fail(errorCode)
   }
 
   syncGroup(request: SyncGroupRequest, _context: GroupRequestContext): Promise<SyncGroupResponse> {
-    const { shard, errorCode } = this.#routeNamed(request.groupId)
+    const { shard, errorCode } = this.route(request.groupId)
     if (shard === undefined) return Promise.resolve({ ...failedSync(), errorCode })
-    return shard.sync(request)
+    return shard.classicProtocol(request.groupId).sync(request)
   }
 
-  heartbeat(request: HeartbeatRequest, _context: GroupRequestContext): Promise<HeartbeatResponse> {
-    const { shard, errorCode } = this.#routeNamed(request.groupId)
+  async heartbeat(
+    request: HeartbeatRequest,
+    _context: GroupRequestContext,
+  ): Promise<HeartbeatResponse> {
+    const { shard, errorCode } = this.route(request.groupId)
     // Kafka: a member of a group that is being loaded is alive as far as anyone knows.
-    if (errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS) {
-      return Promise.resolve({ errorCode: ErrorCode.NONE })
-    }
-    return Promise.resolve({ errorCode: shard?.heartbeat(request) ?? errorCode })
+    if (errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS) return { errorCode: ErrorCode.NONE }
+    if (shard === undefined) return { errorCode }
+    return { errorCode: await shard.classicProtocol(request.groupId).heartbeat(request) }
   }
 
-  leaveGroup(
-    request: LeaveGroupRequest,
+  async leaveGroup(
+    { groupId, memberId, members }: LeaveGroupRequest,
     { apiVersion }: GroupRequestContext,
   ): Promise<LeaveGroupResponse> {
-    const { shard, errorCode } = this.#routeNamed(request.groupId)
-    if (shard === undefined) return Promise.resolve({ errorCode })
-    if (apiVersion >= LEAVE_BATCH_SINCE) {
-      const members = shard.leave(request.groupId, request.members)
-      return Promise.resolve({ errorCode: ErrorCode.NONE, members })
-    }
-    const { memberId } = request
-    const [left] = shard.leave(request.groupId, [{ memberId, groupInstanceId: null, reason: null }])
-    return Promise.resolve({ errorCode: left?.errorCode ?? ErrorCode.UNKNOWN_MEMBER_ID })
+    const { shard, errorCode } = this.route(groupId)
+    if (shard === undefined) return { errorCode }
+    const protocol = shard.classicProtocol(groupId)
+    if (apiVersion >= LEAVE_BATCH_SINCE) return protocol.leave(groupId, members)
+    const left = await protocol.leave(groupId, [{ memberId, groupInstanceId: null, reason: null }])
+    return { errorCode: left.members[0]?.errorCode ?? left.errorCode }
   }
 
   offsetCommit(
@@ -194,7 +199,7 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
       .map(({ unavailable }, i) => whyNotListed(confirmed[i]!, unavailable))
       .find((error) => error !== ErrorCode.NONE)
     if (failed !== undefined) return { errorCode: failed, groups: [] }
-    const groups = shards.flatMap((shard) => [...shard.groups()])
+    const groups = shards.flatMap((shard) => [...shard.host.groups.values()])
     return { errorCode: ErrorCode.NONE, groups: listed(groups, { statesFilter, typesFilter }) }
   }
 
@@ -214,12 +219,13 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
     if (error !== ErrorCode.NONE)
       return describeClassicGroup(groupId, undefined, { errorCode: error })
     const group = shard?.group(groupId)
-    if (group !== undefined || apiVersion < GROUP_NOT_FOUND_SINCE) {
-      return describeClassicGroup(groupId, group, { errorCode: ErrorCode.NONE })
+    const classic = group instanceof ClassicGroup ? group : undefined
+    if (classic !== undefined || apiVersion < GROUP_NOT_FOUND_SINCE) {
+      return describeClassicGroup(groupId, classic, { errorCode: ErrorCode.NONE })
     }
     return describeClassicGroup(groupId, undefined, {
       errorCode: ErrorCode.GROUP_ID_NOT_FOUND,
-      errorMessage: `Group ${groupId} not found.`,
+      errorMessage: `Group ${groupId} ${group === undefined ? 'not found' : 'is not a classic group'}.`,
     })
   }
 
@@ -238,19 +244,32 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
     request: OffsetDeleteRequest,
     _context: GroupRequestContext,
   ): Promise<OffsetDeleteResponse> {
-    return deleteOffsets(() => this.#routeNamed(request.groupId), request, this.#options)
-  }
-
-  #routeNamed(groupId: string): Route<GroupShard> {
-    if (groupId !== '') return this.#shards.route(groupId)
-    return { shard: undefined, errorCode: ErrorCode.INVALID_GROUP_ID }
+    return deleteOffsets(() => this.route(request.groupId), request, this.#options)
   }
 
   #groupCount(): number {
     let count = 0
-    for (const shard of this.#shards.all()) count += shard.groupCount
+    for (const shard of this.#shards.all()) count += shard.host.groups.size
     return count
   }
+}
+
+/** Empty filters let everything pass; they ignore case, as in Kafka. */
+function listed(
+  groups: readonly Group[],
+  { statesFilter, typesFilter }: ListGroupsRequest,
+): ListGroupsResponse['groups'] {
+  const states = new Set(statesFilter.map((state) => state.toLowerCase()))
+  const types = new Set(typesFilter.map((type) => type.toLowerCase()))
+  return groups
+    .filter(({ type }) => types.size === 0 || types.has(type))
+    .filter(({ state }) => states.size === 0 || states.has(state.toLowerCase()))
+    .map(({ groupId, protocolType, state, type }) => ({
+      groupId,
+      protocolType: protocolType ?? '',
+      groupState: state,
+      groupType: type,
+    }))
 }
 
 /**

@@ -17,7 +17,7 @@ export function declareGroupMetrics(
     { name: 'chronik_group_members', help: 'Members of a consumer group', labels: ['group'] },
     function* () {
       for (const { group } of coordinator.coordinated()) {
-        yield { labels: [group.groupId], value: group.members.size }
+        yield { labels: [group.groupId], value: group.memberCount }
       }
     },
   )

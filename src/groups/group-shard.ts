@@ -1,35 +1,24 @@
-// The groups of one partition of `__consumer_offsets`. What counts is in its log (offsets, and each generation with its
-// assignment); who is joining and when a session ends is known to the coordinator alone and starts anew with the next one.
+// One partition of `__consumer_offsets`: every replica follows its offsets and group records, and the leader coordinates its groups. This
+// file has what is the same for all types of group: loading, offset commits and deletion.
 
 import { assert } from '../base/assert.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { CoordinatorShard } from '../replicated/coordinator-shard.ts'
+import { type CoordinatorWriteOptions, CoordinatorShard } from '../replicated/coordinator-shard.ts'
 import type { ReplicatedLog } from '../replicated/replicated-log.ts'
-import { ClassicGroup, failedJoin, failedSync } from './classic-group.ts'
-import { newMemberId } from './classic-member.ts'
-import { checkCommit, type CommitClaim } from './commit-claim.ts'
-import { CommittedOffsets, type IsGone } from './committed-offsets.ts'
-import type {
-  GroupCoordinatorOptions,
-  GroupRequestContext,
-  HeartbeatRequest,
-  JoinGroupRequest,
-  JoinGroupResponse,
-  SyncGroupRequest,
-  SyncGroupResponse,
-} from './group-api.ts'
-import {
-  decodeGroupRecord,
-  encodeGroupRecord,
-  type GroupMetadata,
-  type GroupRecord,
-  type OffsetEntry,
-  type OffsetRecord,
-} from './group-records.ts'
-import { Joins } from './join.ts'
+import { ClassicGroup } from './classic/classic-group.ts'
+import type { CommittedEntry, IsGone } from './committed-offsets.ts'
+import type { ClassicProtocol, CommitClaim, Group } from './group.ts'
+import type { GroupCoordinatorOptions } from './group-api.ts'
+import { GroupHost } from './group-host.ts'
+import type { OffsetRecord } from './group-records.ts'
 import { ShardCleanUp } from './shard-clean-up.ts'
-import { type LeavingMember, type LeftMember, Memberships } from './membership.ts'
-import { type GroupWorld, Rebalancer } from './rebalance.ts'
+import { offsetTombstone, ShardOffsets } from './shard-offsets.ts'
+import {
+  decodeShardRecord,
+  encodeShardRecord,
+  type ShardRecord,
+  StoredGroups,
+} from './stored-groups.ts'
 
 export interface GroupShardOptions extends GroupCoordinatorOptions {
   readonly log: ReplicatedLog
@@ -37,66 +26,48 @@ export interface GroupShardOptions extends GroupCoordinatorOptions {
   readonly mayAddGroup: () => boolean
 }
 
-export interface NewOffset {
-  readonly topic: string
-  readonly partition: number
-  readonly entry: OffsetEntry
+export interface OffsetCommit extends CommitClaim {
+  readonly groupId: string
+  readonly offsets: readonly CommittedEntry[]
+  /** A restore commits whoever is a member. */
+  readonly isOfRestore: boolean
+  readonly transaction?: CoordinatorWriteOptions['transaction']
 }
 
-/** OffsetCommit 9 (KIP-848) gave an absent group an error of its own. */
-const GROUP_ID_NOT_FOUND_SINCE = 9
+/** The versions of OffsetCommit (KIP-848) and TxnOffsetCommit (KIP-1319) that know GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH. */
+const NEW_ERRORS_SINCE = { plain: 9, transactional: 6 }
 
-export class GroupShard implements GroupWorld {
-  readonly clock: GroupWorld['clock']
-  readonly timers: GroupWorld['timers']
-  readonly log: GroupWorld['log']
-  readonly configs: GroupWorld['configs']
-  readonly #options: GroupShardOptions
-  readonly #shard: CoordinatorShard<GroupRecord>
-  readonly #rebalancer: Rebalancer
-  readonly #joins: Joins
-  readonly #memberships: Memberships
-  /** Committed, followed on every replica. */
-  readonly #offsets = new CommittedOffsets()
-  readonly #metadata = new Map<string, GroupMetadata>()
-  /** Alive only while this node serves the shard. */
-  readonly #groups = new Map<string, ClassicGroup>()
+export class GroupShard {
+  readonly host: GroupHost
+  readonly offsets = new ShardOffsets()
+  readonly #stored = new StoredGroups()
+  readonly #shard: CoordinatorShard<ShardRecord>
   readonly #cleanUp: ShardCleanUp
 
   constructor(options: GroupShardOptions) {
     const { env, log } = options
-    this.#options = options
-    this.clock = env.clock
-    this.timers = env.timers
-    this.log = env.log
-    this.configs = options.configs
-    this.#rebalancer = new Rebalancer(this)
-    this.#joins = new Joins(this, this.#rebalancer)
-    this.#memberships = new Memberships(this, this.#rebalancer)
-    this.#shard = new CoordinatorShard<GroupRecord>({
+    this.#shard = new CoordinatorShard<ShardRecord>({
       ...{ env, log },
       commitTimeoutMs: () => options.configs()['offsets.commit.timeout.ms'],
       state: {
-        encode: encodeGroupRecord,
-        decode: (record) => {
-          const decoded = decodeGroupRecord(record)
-          return decoded.type === 'other' ? undefined : decoded
+        encode: encodeShardRecord,
+        decode: decodeShardRecord,
+        apply: (record, { producerId }) => {
+          if (record.type === 'offset') this.offsets.apply(record, producerId)
+          else this.#stored.apply(record)
         },
-        apply: (record) => this.#apply(record),
+        endTransaction: (end) => this.offsets.endTransaction(end),
         clear: () => {
-          this.#offsets.clear()
-          this.#metadata.clear()
+          this.offsets.clear()
+          this.#stored.clear()
         },
         serve: () => this.#serve(),
         resign: () => this.#resign(),
       },
     })
-    this.#cleanUp = new ShardCleanUp({
-      ...{ env, configs: options.configs, metadata: options.metadata, shard: this.#shard },
-      groups: this.#groups,
-      offsets: this.#offsets,
-      forget: (group) => this.#forget(group, ErrorCode.UNKNOWN_MEMBER_ID),
-    })
+    const parts = { shard: this.#shard, stored: this.#stored, offsets: this.offsets }
+    this.host = new GroupHost({ ...options, ...parts })
+    this.#cleanUp = new ShardCleanUp(this.host)
     this.#shard.start()
   }
 
@@ -114,205 +85,121 @@ export class GroupShard implements GroupWorld {
     return this.#shard.confirm()
   }
 
-  get groupCount(): number {
-    return this.#groups.size
-  }
-
-  groups(): Iterable<ClassicGroup> {
-    return this.#groups.values()
-  }
-
-  group(groupId: string): ClassicGroup | undefined {
-    return this.#groups.get(groupId)
-  }
-
-  committed(groupId: string, topic: string, partition: number): OffsetEntry | undefined {
-    return this.#offsets.get(groupId, topic, partition)
-  }
-
-  allCommitted(groupId: string): ReturnType<CommittedOffsets['of']> {
-    return this.#offsets.of(groupId)
+  group(groupId: string): Group | undefined {
+    return this.host.groups.get(groupId)
   }
 
   // The APIs. All of them only while `unavailable` is 0.
 
-  join(request: JoinGroupRequest, context: GroupRequestContext): Promise<JoinGroupResponse> {
-    const { groupId, memberId } = request
-    const known = this.#groups.get(groupId)
-    if (known === undefined && memberId !== '') {
-      const errorCode = ErrorCode.UNKNOWN_MEMBER_ID
-      return Promise.resolve({ ...failedJoin(memberId), errorCode })
+  /** Who serves the group's members of the classic protocol. */
+  classicProtocol(groupId: string): ClassicProtocol {
+    return this.group(groupId)?.classicProtocol ?? this.host.classic
+  }
+
+  /** Checks the member and appends in the same turn. Resolves with 0 when the records are committed. */
+  async commit(commit: OffsetCommit): Promise<ErrorCode> {
+    const { groupId, offsets, transaction } = commit
+    const { classic } = this.host
+    const records = offsets.map((one): OffsetRecord => ({ type: 'offset', group: groupId, ...one }))
+    const error = this.#checkCommit(commit, records)
+    if (error !== ErrorCode.NONE || records.length === 0) {
+      classic.releaseIfUnused(groupId)
+      return error
     }
-    const group = known ?? this.#newGroup(groupId)
-    if (group === undefined) {
-      const errorCode = ErrorCode.POLICY_VIOLATION
-      return Promise.resolve({ ...failedJoin(memberId), errorCode })
-    }
-    const response = this.#joins.join(group, request, context)
-    // A refused first join leaves nothing behind.
-    this.released(group)
-    return response
-  }
-
-  sync(request: SyncGroupRequest): Promise<SyncGroupResponse> {
-    const group = this.#groups.get(request.groupId)
-    if (group !== undefined) return this.#memberships.sync(group, request)
-    return Promise.resolve({ ...failedSync(), errorCode: ErrorCode.UNKNOWN_MEMBER_ID })
-  }
-
-  heartbeat(request: HeartbeatRequest): ErrorCode {
-    const group = this.#groups.get(request.groupId)
-    if (group === undefined) return ErrorCode.UNKNOWN_MEMBER_ID
-    return this.#memberships.heartbeat(group, request)
-  }
-
-  leave(groupId: string, leaving: readonly LeavingMember[]): LeftMember[] {
-    const group = this.#groups.get(groupId)
-    if (group !== undefined) return this.#memberships.leave(group, leaving)
-    const errorCode = ErrorCode.UNKNOWN_MEMBER_ID
-    return leaving.map(({ memberId, groupInstanceId }) => ({
-      memberId,
-      groupInstanceId,
-      errorCode,
-    }))
-  }
-
-  /** Resolves with 0 when the offsets are committed. */
-  async commit(
-    claim: CommitClaim,
-    offsets: readonly NewOffset[],
-    context: GroupRequestContext,
-  ): Promise<ErrorCode> {
-    const { groupId, memberId, generationIdOrMemberEpoch: generation } = claim
-    let group = this.#groups.get(groupId)
-    if (group === undefined) {
-      if (generation >= 0) {
-        return context.apiVersion >= GROUP_ID_NOT_FOUND_SINCE
-          ? ErrorCode.GROUP_ID_NOT_FOUND
-          : ErrorCode.ILLEGAL_GENERATION
-      }
-      group = this.#newGroup(groupId)
-      if (group === undefined) return ErrorCode.POLICY_VIOLATION
-    }
-    const error = context.isOfRestore === true ? ErrorCode.NONE : checkCommit(group, claim)
-    if (error === ErrorCode.NONE && offsets.length > 0) {
-      const member = group.members.get(memberId)
-      if (member !== undefined) this.#rebalancer.touch(group, member)
-      return this.#commitOffsets(group, offsets)
-    }
-    this.released(group)
-    return error
-  }
-
-  #commitOffsets(group: ClassicGroup, offsets: readonly NewOffset[]): Promise<ErrorCode> {
-    const records = offsets.map((offset): OffsetRecord => ({
-      type: 'offset',
-      group: group.groupId,
-      ...offset,
-    }))
-    const takeOff = group.pendingOffsets.add(records)
-    const { settled, ended } = this.#shard.append(records)
-    // Not when the client stops to wait: a commit that comes late must find its group, and a deletion must cover it.
+    if (!commit.isTransactional) classic.touch(groupId, commit.memberId)
+    const remove = this.offsets.inFlight.add(groupId, offsets, commit.isTransactional)
+    const { settled, ended } = this.#shard.append(records, transaction && { transaction })
+    // Not when the client stops waiting: a late commit must find its group, and a deletion must cover it.
     void ended.then(() => {
-      takeOff()
-      this.released(group)
+      remove()
+      classic.releaseIfUnused(groupId)
     })
     return settled
   }
 
+  #checkCommit(commit: OffsetCommit, records: readonly OffsetRecord[]): ErrorCode {
+    const { groupId, isTransactional, apiVersion } = commit
+    const knowsNewErrors =
+      apiVersion >= NEW_ERRORS_SINCE[isTransactional ? 'transactional' : 'plain']
+    if (this.group(groupId) === undefined && commit.generationIdOrMemberEpoch >= 0) {
+      return knowsNewErrors ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.ILLEGAL_GENERATION
+    }
+    const group = this.group(groupId) ?? this.host.classic.create(groupId)
+    if (group === undefined) return ErrorCode.POLICY_VIOLATION
+    // A share group has no committed offsets, so it refuses a restore's too.
+    if (commit.isOfRestore && group.type !== 'share') return ErrorCode.NONE
+    const error = group.checkCommit(commit, records)
+    const isUnknownError = error === ErrorCode.STALE_MEMBER_EPOCH && !knowsNewErrors
+    return isUnknownError ? ErrorCode.ILLEGAL_GENERATION : error
+  }
+
   /** Deletes a group that has no members, with all its offsets. */
   async delete(groupId: string): Promise<ErrorCode> {
-    const group = this.#groups.get(groupId)
+    const group = this.group(groupId)
     // Another node may have taken over, and know it.
     if (group === undefined) return (await this.confirm()) || ErrorCode.GROUP_ID_NOT_FOUND
-    if (!group.is('Empty')) return ErrorCode.NON_EMPTY_GROUP
-    const { accepted, settled } = this.#shard.append([
-      ...this.#cleanUp.offsetTombstones(group, () => true),
-      { type: 'group', group: groupId, metadata: null },
-    ])
-    // Whoever comes from now on comes after it in the log.
-    if (accepted) this.#forget(group, ErrorCode.UNKNOWN_MEMBER_ID)
+    if (group.isEmpty && group.prepareDeletion !== undefined) {
+      const error = (await group.prepareDeletion()) || this.unavailable
+      if (error !== ErrorCode.NONE) return error
+      if (this.group(groupId) !== group) return this.delete(groupId)
+    }
+    if (!group.isEmpty) return ErrorCode.NON_EMPTY_GROUP
+    const offsets = Array.from(this.offsets.latest(groupId), (key) => offsetTombstone(groupId, key))
+    const records = [...offsets, ...group.tombstones()]
+    const { accepted, settled } = this.#shard.append(records, { key: groupId })
+    // Later requests follow the tombstones in the log.
+    if (accepted) this.host.remove(group, ErrorCode.UNKNOWN_MEMBER_ID)
     return settled
   }
 
   /** Resolves with 0 when the group has no offsets of these partitions any more. */
-  async forgetOffsets(
-    group: ClassicGroup,
+  async deleteOffsets(
+    groupId: string,
     keys: readonly { readonly topic: string; readonly partition: number }[],
   ): Promise<ErrorCode> {
-    const { groupId, pendingOffsets } = group
     const records = keys
       .filter(
         ({ topic, partition }) =>
-          this.#offsets.get(groupId, topic, partition) !== undefined ||
-          pendingOffsets.has(topic, partition),
+          this.offsets.committed.get(groupId, topic, partition) !== undefined ||
+          this.offsets.isPending(groupId, topic, partition),
       )
-      .map((key): OffsetRecord => ({ type: 'offset', group: groupId, ...key, entry: null }))
+      .map((key) => offsetTombstone(groupId, key))
     // Another node may have taken over, and have some.
     if (records.length === 0) return this.confirm()
     const { settled, ended } = this.#shard.append(records)
-    void ended.then(() => this.released(group))
+    void ended.then(() => this.host.classic.releaseIfUnused(groupId))
     return settled
   }
 
-  /** Their offsets go; who asks for them meanwhile may still see them. `names`: no others are gone. */
+  /** As ShardCleanUp.dropTopics. */
   dropTopics(isGone: IsGone, names?: ReadonlySet<string>): void {
     this.#cleanUp.dropTopics(isGone, names)
   }
 
-  // What the groups need of their shard.
-
-  async persist(group: ClassicGroup, metadata: GroupMetadata): Promise<ErrorCode> {
-    const { settled } = this.#shard.append([{ type: 'group', group: group.groupId, metadata }])
-    return settled
-  }
-
-  newMemberId(prefix: string): string {
-    return newMemberId(prefix, this.#options.env.random)
-  }
-
-  released(group: ClassicGroup): void {
-    const { groupId } = group
-    if (!group.isBlank || this.#metadata.has(groupId) || this.#offsets.has(groupId)) return
-    // A group that was stable once has its last generation written or on its way.
-    if (group.generation === 0 && this.#groups.get(groupId) === group) this.#groups.delete(groupId)
-  }
-
-  #newGroup(groupId: string): ClassicGroup | undefined {
-    if (!this.#options.mayAddGroup()) return undefined
-    const group = new ClassicGroup(groupId)
-    this.#groups.set(groupId, group)
-    return group
-  }
-
-  #forget(group: ClassicGroup, errorCode: ErrorCode): void {
-    this.#groups.delete(group.groupId)
-    this.#rebalancer.kill(group, errorCode)
-  }
-
-  #apply(record: GroupRecord): void {
-    if (record.type === 'offset') this.#offsets.apply(record)
-    else if (record.metadata === null) this.#metadata.delete(record.group)
-    else this.#metadata.set(record.group, record.metadata)
-  }
-
   #serve(): void {
-    assert(this.#groups.size === 0, 'groups of an earlier epoch are left')
-    for (const [groupId, metadata] of this.#metadata) {
-      const group = ClassicGroup.load(groupId, metadata)
-      this.#groups.set(groupId, group)
-      for (const member of group.members.values()) this.#rebalancer.touch(group, member)
+    const { host } = this
+    assert(host.groups.size === 0, 'groups of an earlier epoch are left')
+    for (const [groupId, stored] of this.#stored.all) {
+      if (stored.kind === 'classic') {
+        const group = ClassicGroup.load(groupId, stored.metadata)
+        host.add(group)
+        host.classic.resume(group)
+      } else {
+        const group = stored.kind.create(host, groupId)
+        for (const record of stored.table.records()) group.table.apply(record)
+        host.add(group)
+      }
     }
-    for (const groupId of this.#offsets.groups()) {
-      if (!this.#groups.has(groupId)) this.#groups.set(groupId, new ClassicGroup(groupId))
+    for (const groupId of this.offsets.groups()) {
+      if (!host.groups.has(groupId)) host.add(new ClassicGroup(groupId))
     }
     this.#cleanUp.start()
   }
 
   #resign(): void {
-    for (const group of this.#groups.values()) {
-      this.#rebalancer.kill(group, ErrorCode.NOT_COORDINATOR)
+    for (const group of this.host.groups.values()) {
+      this.host.remove(group, ErrorCode.NOT_COORDINATOR)
     }
-    this.#groups.clear()
+    this.host.isMetadataCurrent = false
   }
 }

@@ -10,7 +10,8 @@ import type {
   OffsetCommitRequest,
   OffsetCommitResponse,
 } from './group-api.ts'
-import type { GroupShard, NewOffset } from './group-shard.ts'
+import type { CommittedEntry } from './committed-offsets.ts'
+import type { GroupShard } from './group-shard.ts'
 
 const TOPIC_IDS_SINCE = 10
 
@@ -40,7 +41,7 @@ export async function commitGroupOffsets(
       retentionTimeMs < 0 ? -1 : Math.min(nowMs + retentionTimeMs, Number.MAX_SAFE_INTEGER),
   }
   const isOfMember = request.generationIdOrMemberEpoch >= 0
-  const offsets: NewOffset[] = []
+  const offsets: CommittedEntry[] = []
   /** What each partition is told unless the commit itself fails. */
   const answers = request.topics.map((topic) => {
     const name = nameOf(topic, context, options)
@@ -61,7 +62,9 @@ export async function commitGroupOffsets(
     })
     return { name: topic.name, topicId: topic.topicId, partitions }
   })
-  const outcome = shard === undefined ? errorCode : await shard.commit(request, offsets, context)
+  const { apiVersion, isOfRestore = false } = context
+  const commit = { ...request, offsets, apiVersion, isOfRestore, isTransactional: false }
+  const outcome = shard === undefined ? errorCode : await shard.commit(commit)
   if (outcome === ErrorCode.NONE) return { topics: answers }
   const topics = answers.map((topic) => ({
     ...topic,

@@ -2,7 +2,6 @@
 
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { Route } from '../replicated/shard-router.ts'
-import { CONSUMER_PROTOCOL_TYPE } from './classic-group.ts'
 import type {
   GroupCoordinatorOptions,
   OffsetDeleteRequest,
@@ -29,9 +28,8 @@ export async function deleteOffsets(
   if (group === undefined) {
     return { errorCode: (await shard.confirm()) || ErrorCode.GROUP_ID_NOT_FOUND, topics: [] }
   }
-  if (!group.is('Empty') && group.protocolType !== CONSUMER_PROTOCOL_TYPE) {
-    return { errorCode: ErrorCode.NON_EMPTY_GROUP, topics: [] }
-  }
+  const refused = group.checkOffsetDelete()
+  if (refused !== ErrorCode.NONE) return { errorCode: refused, topics: [] }
   const going: { topic: string; partition: number }[] = []
   const answers = topics.map(({ name, partitions }) => ({
     name,
@@ -43,7 +41,7 @@ export async function deleteOffsets(
       return answer(ErrorCode.NONE)
     }),
   }))
-  const outcome = await shard.forgetOffsets(group, going)
+  const outcome = await shard.deleteOffsets(groupId, going)
   return outcome === ErrorCode.NONE
     ? { errorCode: ErrorCode.NONE, topics: answers }
     : { errorCode: outcome, topics: [] }

@@ -1,6 +1,5 @@
 // OffsetFetch: one group before version 8, several since; chosen partitions, or all; since version 10 topics go by id.
-// Nothing here is unstable, since there are no transactions that could have offsets pending; of topics that are being restored, the
-// broker says so.
+// With `requireStable`, a partition whose offset an open transaction may change is UNSTABLE_OFFSET_COMMIT, and the client asks again.
 
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { Route } from '../replicated/shard-router.ts'
@@ -29,6 +28,10 @@ interface Wanted {
   /** Undefined: all that is committed. */
   readonly asked: readonly AskedTopic[] | undefined
   readonly byId: boolean
+  readonly requireStable: boolean
+  /** Null, and -1, where the caller is no member of a consumer group. */
+  readonly memberId: string | null
+  readonly memberEpoch: number
 }
 
 interface FetchedGroup {
@@ -58,19 +61,21 @@ export async function fetchOffsets(
   metadata: GroupMetadataPort,
 ): Promise<OffsetFetchResponse> {
   const byId = apiVersion >= TOPIC_IDS_SINCE
+  const { requireStable } = request
   if (apiVersion >= SEVERAL_GROUPS_SINCE) {
-    const groups = request.groups.map(({ groupId, topics }) => {
+    const groups = request.groups.map(({ groupId, topics, memberId, memberEpoch }) => {
       const asked = topics?.map((topic) => ({
         ...topic,
         name: byId ? metadata.topicName(topic.topicId) : topic.name,
       }))
-      return fetchGroup(routeOf(groupId), { groupId, asked, byId }, metadata)
+      const wanted = { groupId, asked, byId, requireStable, memberId, memberEpoch }
+      return fetchGroup(routeOf(groupId), wanted, metadata)
     })
     return { groups: await Promise.all(groups) }
   }
   const asked = request.topics?.map((topic) => ({ ...topic, topicId: '' }))
   const { groupId } = request
-  const wanted = { groupId, asked, byId }
+  const wanted = { groupId, asked, byId, requireStable, memberId: null, memberEpoch: -1 }
   const { errorCode, topics } = await fetchGroup(routeOf(groupId), wanted, metadata)
   if (errorCode === ErrorCode.NONE) return { errorCode, topics: topics.map(withoutId) }
   if (apiVersion >= TOP_LEVEL_ERROR_SINCE) return { errorCode, topics: [] }
@@ -81,10 +86,10 @@ export async function fetchOffsets(
 
 async function fetchGroup(
   { shard, errorCode }: Route<GroupShard>,
-  { groupId, asked, byId }: Wanted,
+  { groupId, asked, byId, requireStable, memberId, memberEpoch }: Wanted,
   metadata: GroupMetadataPort,
 ): Promise<FetchedGroup> {
-  let error = (await shard?.confirm()) ?? errorCode
+  let error = shard === undefined ? errorCode : (await shard.confirm()) || shard.unavailable
   if (shard === undefined || error !== ErrorCode.NONE) return failedGroup(groupId, error)
   const isOutlived = ({ topic, entry }: CommittedEntry): boolean => {
     const id = topicIdOf(entry)
@@ -96,22 +101,25 @@ async function fetchGroup(
     error = (await metadata.caughtUp()) ? shard.unavailable : ErrorCode.COORDINATOR_NOT_AVAILABLE
     if (error !== ErrorCode.NONE) return failedGroup(groupId, error)
   }
+  error = shard.group(groupId)?.checkFetch(memberId, memberEpoch) ?? ErrorCode.NONE
+  if (error !== ErrorCode.NONE) return failedGroup(groupId, error)
+  const { offsets } = shard
+  const isUnstable = (topic: string, partition: number): boolean =>
+    requireStable && offsets.isUnstable(groupId, topic, partition)
   const committed = (topic: string, partition: number): OffsetEntry | undefined => {
-    const entry = shard.committed(groupId, topic, partition)
+    const entry = offsets.committed.get(groupId, topic, partition)
     return entry && isOutlived({ topic, partition, entry }) ? undefined : entry
   }
+  const answer = (topic: string | undefined, partition: number) => {
+    if (topic === undefined) return absent(ErrorCode.UNKNOWN_TOPIC_ID)
+    if (isUnstable(topic, partition)) return absent(ErrorCode.UNSTABLE_OFFSET_COMMIT)
+    return present(committed(topic, partition))
+  }
+  const isListed = ({ topic, partition }: CommittedEntry): boolean =>
+    committed(topic, partition) !== undefined || isUnstable(topic, partition)
   const topics =
-    asked === undefined
-      ? allTopics(
-          committedOf(shard, groupId, undefined).filter((one) => !isOutlived(one)),
-          byId ? metadata : undefined,
-        )
-      : asked.map((topic) =>
-          fetchTopic(topic, (name, partition) => {
-            if (name === undefined) return absent(ErrorCode.UNKNOWN_TOPIC_ID)
-            return present(committed(name, partition))
-          }),
-        )
+    asked?.map((topic) => fetchTopic(topic, answer)) ??
+    allTopics([...offsets.latest(groupId)].filter(isListed), answer, byId ? metadata : undefined)
   return { groupId, errorCode: ErrorCode.NONE, topics }
 }
 
@@ -129,22 +137,24 @@ function committedOf(
   groupId: string,
   asked: readonly AskedTopic[] | undefined,
 ): readonly CommittedEntry[] {
-  if (asked === undefined) return [...shard.allCommitted(groupId)]
+  if (asked === undefined) return [...shard.offsets.committed.of(groupId)]
   return asked.flatMap(({ name: topic, partitionIndexes }) =>
     partitionIndexes.flatMap((partition) => {
-      const entry = topic === undefined ? undefined : shard.committed(groupId, topic, partition)
-      return topic === undefined || entry === undefined ? [] : [{ topic, partition, entry }]
+      if (topic === undefined) return []
+      const entry = shard.offsets.committed.get(groupId, topic, partition)
+      return entry === undefined ? [] : [{ topic, partition, entry }]
     }),
   )
 }
 
 function allTopics(
-  committed: readonly CommittedEntry[],
+  keys: Iterable<CommittedEntry>,
+  answer: (topic: string, partition: number) => Omit<FetchedPartition, 'partitionIndex'>,
   ids: GroupMetadataPort | undefined,
 ): FetchedTopic[] {
   const partitions = new Map<string, FetchedPartition[]>()
-  for (const { topic, partition, entry } of committed) {
-    const fetched = { partitionIndex: partition, ...present(entry) }
+  for (const { topic, partition } of keys) {
+    const fetched = { partitionIndex: partition, ...answer(topic, partition) }
     const others = partitions.get(topic)
     if (others === undefined) partitions.set(topic, [fetched])
     else others.push(fetched)

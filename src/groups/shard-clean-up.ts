@@ -1,43 +1,28 @@
-// What goes from a shard of the groups without being asked for: offsets of deleted topics, offsets that outlived their group, and groups
-// that have neither members nor offsets left. Only while this node serves the shard.
+// What a shard's coordinator deletes by itself: offsets of deleted topics, expired offsets (KIP-211), and groups that have neither members
+// nor offsets left.
 
-import type { Env } from '../env/env.ts'
-import type { CoordinatorShard } from '../replicated/coordinator-shard.ts'
-import type { ClassicGroup } from './classic-group.ts'
-import type { CommittedOffsets, IsGone } from './committed-offsets.ts'
-import { isExpired } from './expiry.ts'
-import type { GroupCoordinatorOptions } from './group-api.ts'
-import {
-  type GroupRecord,
-  type OffsetEntry,
-  type OffsetRecord,
-  topicIdOf,
-} from './group-records.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import type { CommittedEntry, IsGone } from './committed-offsets.ts'
+import type { Group } from './group.ts'
+import type { GroupHost } from './group-host.ts'
+import { topicIdOf } from './group-records.ts'
+import { offsetTombstone } from './shard-offsets.ts'
 
 const CATCH_UP_RETRY_MS = 1_000
 const DROP_RETRY_MS = 10_000
 
-export interface ShardCleanUpOptions extends Pick<GroupCoordinatorOptions, 'configs' | 'metadata'> {
-  readonly env: Pick<Env, 'clock' | 'host'>
-  readonly shard: CoordinatorShard<GroupRecord>
-  readonly groups: ReadonlyMap<string, ClassicGroup>
-  readonly offsets: CommittedOffsets
-  /** Its end is in the log: whoever comes from now on comes after it. */
-  readonly forget: (group: ClassicGroup) => void
-}
-
 export class ShardCleanUp {
-  readonly #options: ShardCleanUpOptions
-  /** What deleted topics left is looked for again soon: once for all of them. */
+  readonly #host: GroupHost
+  /** A retry is scheduled, which covers all deleted topics. */
   #dropsAgain = false
 
-  constructor(options: ShardCleanUpOptions) {
-    this.#options = options
+  constructor(host: GroupHost) {
+    this.#host = host
   }
 
   /** This node serves the shard from now on. */
   start(): void {
-    const { configs, shard } = this.#options
+    const { configs, shard } = this.#host
     this.#dropsAgain = false
     this.#dropOutlived()
     shard.every(
@@ -46,84 +31,73 @@ export class ShardCleanUp {
     )
   }
 
-  /** Their offsets go; who asks for them meanwhile may still see them. `names`: no others are gone. */
+  /** Deletes the offsets of deleted topics; OffsetFetch may see them until that commits. `names`: no other topics are gone. */
   dropTopics(isGone: IsGone, names?: ReadonlySet<string>): void {
-    if (this.#options.shard.serving === undefined) return
-    const records = [...this.#options.groups.values()].flatMap((group) =>
-      this.offsetTombstones(group, ({ topic, entry }) => isGone(topic, topicIdOf(entry)), names),
+    const { shard, groups, offsets } = this.#host
+    if (shard.serving === undefined) return
+    const records = [...groups.keys()].flatMap((groupId) =>
+      [...offsets.latest(groupId, names)]
+        .filter(({ topic, entry }) => isGone(topic, topicIdOf(entry)))
+        .map((key) => offsetTombstone(groupId, key)),
     )
-    if (this.#options.shard.appendInPieces(records)) return
+    if (shard.appendInPieces(records)) return
     // The disk is full, or has too much to do.
     if (this.#dropsAgain) return
     this.#dropsAgain = true
-    this.#options.shard.after(DROP_RETRY_MS, () => {
+    shard.after(DROP_RETRY_MS, () => {
       this.#dropsAgain = false
       this.#dropOutlived()
     })
   }
 
-  /** Of the group's offsets that are committed or on their way. */
-  offsetTombstones(
-    group: ClassicGroup,
-    which: (key: { readonly topic: string; readonly entry?: OffsetEntry }) => boolean,
-    topics?: ReadonlySet<string>,
-  ): OffsetRecord[] {
-    const { groupId } = group
-    const keys = [...this.#options.offsets.of(groupId, topics)].filter(
-      ({ topic, partition }) => !group.pendingOffsets.has(topic, partition),
-    )
-    return [...keys, ...group.pendingOffsets.keys()].filter(which).map(({ topic, partition }) => ({
-      type: 'offset',
-      group: groupId,
-      topic,
-      partition,
-      entry: null,
-    }))
-  }
-
   #dropOutlived(): void {
     this.#dropDeleted().catch((error: unknown) => {
-      this.#options.env.host.fatal('offsets of deleted topics could not be removed', error)
+      this.#host.env.host.fatal('offsets of deleted topics could not be removed', error)
     })
   }
 
   /**
-   * Offsets of topics that were deleted while nobody coordinated, whether or not others have their names by now. Offsets are
-   * taken for topics that exist only: what metadata not older than this leadership does not have was deleted.
+   * Offsets of topics that were deleted while nobody coordinated, whether or not others have their names by now. Offsets are accepted
+   * only for topics that exist, so a topic was deleted if metadata that is newer than this leadership lacks it.
    */
   async #dropDeleted(): Promise<void> {
-    const { metadata, shard } = this.#options
+    const { metadata, shard } = this.#host
     const epoch = shard.serving
     const caughtUp = await metadata.caughtUp()
     if (shard.serving !== epoch) return
     if (!caughtUp) return shard.after(CATCH_UP_RETRY_MS, () => this.#dropOutlived())
+    this.#host.isMetadataCurrent = true
     const isMissing = (topic: string): boolean => metadata.partitionCount(topic) === undefined
     this.dropTopics(
       (topic, id) => id !== metadata.topicId(topic) && (id !== undefined || isMissing(topic)),
     )
   }
 
-  /** Offsets that outlived their group go, and groups that have neither members nor offsets left. */
+  /** A pending offset keeps its key and its group: the tombstone would delete it too. */
   #expire(): void {
-    const retentionMs = this.#options.configs()['offsets.retention.minutes'] * 60_000
-    const now = { nowMs: this.#options.env.clock.nowMs(), retentionMs }
-    const records: GroupRecord[] = []
-    for (const group of this.#options.groups.values()) {
+    const { shard, groups, offsets } = this.#host
+    for (const group of groups.values()) {
       const { groupId } = group
-      let kept = group.pendingOffsets.size
-      for (const offset of this.#options.offsets.of(groupId)) {
-        const { topic, partition } = offset
-        const pending = group.pendingOffsets.has(topic, partition)
-        if (pending || !isExpired(group, offset, now)) kept++
-        else records.push({ type: 'offset', group: groupId, topic, partition, entry: null })
-      }
-      if (kept > 0 || !group.isBlank) continue
-      records.push({ type: 'group', group: groupId, metadata: null })
+      const committed = [...offsets.committed.of(groupId)]
+      const expired = committed.filter(
+        (offset) =>
+          !offsets.isPending(groupId, offset.topic, offset.partition) &&
+          this.#isExpired(group, offset),
+      )
+      if (!shard.appendInPieces(expired.map((key) => offsetTombstone(groupId, key)))) return
+      const hasOffsets = expired.length < committed.length || offsets.hasPending(groupId)
+      if (hasOffsets || !group.isExpirable) continue
+      if (!shard.appendInPieces(group.tombstones())) return
+      this.#host.remove(group, ErrorCode.UNKNOWN_MEMBER_ID)
     }
-    if (!this.#options.shard.appendInPieces(records)) return
-    for (const record of records) {
-      const group = record.type === 'group' ? this.#options.groups.get(record.group) : undefined
-      if (group !== undefined) this.#options.forget(group)
-    }
+  }
+
+  #isExpired(group: Group, offset: CommittedEntry): boolean {
+    const sinceMs = group.unusedSinceMs(offset)
+    if (sinceMs === undefined) return false
+    const nowMs = this.#host.env.clock.nowMs()
+    const retentionMs = this.#host.configs()['offsets.retention.minutes'] * 60_000
+    const { expireTimestampMs } = offset.entry
+    return expireTimestampMs === -1 ? nowMs - sinceMs >= retentionMs : nowMs >= expireTimestampMs
   }
 }

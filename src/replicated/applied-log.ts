@@ -279,6 +279,10 @@ export class AppliedLog<Entry> {
   async #readCommitted(): Promise<void> {
     while (!this.#closed && this.#appliedTo < this.log.highWatermark) {
       if (this.#looksForSnapshot) return
+      if (this.#missedDeletedRecords) {
+        this.#beginAnew()
+        continue
+      }
       const from = asOffset(Math.max(this.#appliedTo, this.log.logStart))
       const below = this.log.highWatermark
       const life = this.#life
@@ -342,6 +346,12 @@ export class AppliedLog<Entry> {
       tombstonesRemovedBelow > this.#tombstonesRemovedBelow &&
       tombstonesRemovedBelow > this.#appliedTo
     )
+  }
+
+  /** The log start passed records that were not applied here, and tombstones may have been among them. */
+  get #missedDeletedRecords(): boolean {
+    const canReplay = this.#snapshots === undefined && this.#handlers.onBegunAnew !== undefined
+    return canReplay && this.#appliedTo < this.log.logStart
   }
 
   #beginAnew(): void {

@@ -56,7 +56,7 @@ export interface CoordinatorShardOptions<Entry> {
   readonly commitTimeoutMs: () => number
 }
 
-export interface AppendOptions {
+export interface CoordinatorWriteOptions {
   /** What the entries belong to, such as a group id; see `pendingWrite` and `flushed`. */
   readonly key?: string
   /** The entries are part of this producer's transaction. */
@@ -163,7 +163,7 @@ export class CoordinatorShard<Entry> {
   }
 
   /** Writes all of the entries or none. They are applied before a client hears of success. */
-  append(entries: readonly Entry[], options: AppendOptions = {}): CoordinatorWrite {
+  append(entries: readonly Entry[], options: CoordinatorWriteOptions = {}): CoordinatorWrite {
     const { env, log, state } = this.#options
     const timestampMs = env.clock.nowMs()
     const records = entries.map((entry) => ({ ...state.encode(entry), timestampMs }))
@@ -282,7 +282,7 @@ function refused(errorCode: ErrorCode): CoordinatorWrite {
 }
 
 /** As in Kafka, a coordinator's transactional batch has no sequence: the coordinator never sends it twice. */
-function batchOptionsOf({ transaction }: AppendOptions): BatchOptions {
+function batchOptionsOf({ transaction }: CoordinatorWriteOptions): BatchOptions {
   if (transaction === undefined) return {}
   const { producerId, producerEpoch } = transaction
   return { transactional: true, producer: { producerId, producerEpoch, baseSequence: NO_SEQUENCE } }

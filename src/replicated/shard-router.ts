@@ -71,6 +71,11 @@ export class ShardRouter<Shard extends RoutedShard> {
     return this.#shards.values()
   }
 
+  /** Whether it serves or not. */
+  at(partition: number): Shard | undefined {
+    return this.#shards.get(partition)
+  }
+
   route(key: string): Route<Shard> {
     const { topic } = this.#options
     const count = this.#closed ? undefined : topic.partitionCount()

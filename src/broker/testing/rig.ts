@@ -54,6 +54,7 @@ export function groupsDouble(
     removePartition: () => {},
     onTopicsDeleted: () => {},
     findCoordinator: unexpected,
+    route: () => ({ shard: undefined, errorCode: 16 }),
     close: () => {},
     ...changes,
   }

@@ -1,7 +1,8 @@
 // Test support: a coordinator over logs in memory and virtual time, called as the broker calls it. Every response goes
 // through its codec, so that one that does not fit its version fails the test.
 
-import { resolveBrokerConfigs } from '../../base/config/resolve.ts'
+import { KNOWN_LEVELS } from '../../base/format-level.ts'
+import { resolveBrokerConfigs, resolveGroupConfigs } from '../../base/config/resolve.ts'
 import { asLogId } from '../../base/brand.ts'
 import type { Logger } from '../../env/env.ts'
 import { errorName } from '../../protocol/error-codes.ts'
@@ -48,6 +49,11 @@ export class GroupRig {
   /** Answered when the coordinator asks whether it knows all topics that there are. */
   metadataCaughtUp: () => Promise<boolean> = () => Promise.resolve(true)
   hasController = true
+  level = KNOWN_LEVELS.max
+  /** Raise it after changing `topics` directly. */
+  topicsVersion = 0
+  /** Of every group. */
+  readonly groupConfigs = new Map<string, string>()
   readonly time: VirtualTime
   readonly logs: readonly ReplicatedLogDouble[]
   readonly coordinator: GroupCoordinator
@@ -67,9 +73,8 @@ export class GroupRig {
         ['u', 1],
       ],
     )
-    const configs = resolveBrokerConfigs({
-      staticBroker: new Map(Object.entries(options.configs ?? {})),
-    })
+    const staticBroker = new Map(Object.entries(options.configs ?? {}))
+    const configs = resolveBrokerConfigs({ staticBroker })
     this.coordinator = new GroupCoordinator({
       env: {
         clock: this.time.clock,
@@ -83,7 +88,11 @@ export class GroupRig {
         },
       },
       configs: () => configs,
-      metadata: this.#metadata(),
+      metadata: {
+        ...this.#metadata(),
+        groupConfigs: () =>
+          resolveGroupConfigs({ staticBroker, group: this.groupConfigs }, configs),
+      },
     })
     for (const [partition, log] of this.logs.entries())
       this.coordinator.addPartition(partition, log)
@@ -106,10 +115,11 @@ export class GroupRig {
   /** Also tells the coordinator. */
   deleteTopic(name: string): void {
     this.topics.delete(name)
+    this.topicsVersion++
     this.coordinator.onTopicsDeleted([{ name, id: this.idOf(name) }])
   }
 
-  #metadata(): GroupMetadataPort {
+  #metadata(): Omit<GroupMetadataPort, 'groupConfigs'> {
     const idOf = (topic: string): string => this.idOf(topic)
     return {
       offsetsPartitionCount: () => (this.logs.length === 0 ? undefined : this.logs.length),
@@ -117,13 +127,16 @@ export class GroupRig {
       partitionCount: (topic) => this.topics.get(topic),
       leaderEpoch: () => 3,
       topicId: (topic) => (this.topics.has(topic) ? idOf(topic) : ZERO_UUID),
+      topicNames: () => this.topics.keys(),
+      topicsVersion: () => this.topicsVersion,
+      level: () => this.level,
       hasController: () => this.hasController,
       caughtUp: () => this.metadataCaughtUp(),
       topicName: (id) => [...this.topics.keys()].find((topic) => idOf(topic) === id),
     }
   }
 
-  async #call<Request, RequestInput, Response, ResponseInput>(
+  async call<Request, RequestInput, Response, ResponseInput>(
     api: Pair<Request, RequestInput, Response, ResponseInput>,
     apiVersion: number,
     input: RequestInput,
@@ -145,28 +158,28 @@ export class GroupRig {
       protocols: [{ name: 'range', metadata: subscription('t') }],
       ...input,
     }
-    return this.#call(joinGroup, version, request, (r, c) => this.coordinator.joinGroup(r, c))
+    return this.call(joinGroup, version, request, (r, c) => this.coordinator.joinGroup(r, c))
   }
 
   sync(input: Partial<RequestInputOf<typeof syncGroup>>, version = 5) {
     const request = { groupId: 'g', generationId: 1, memberId: '', assignments: [], ...input }
-    return this.#call(syncGroup, version, request, (r, c) => this.coordinator.syncGroup(r, c))
+    return this.call(syncGroup, version, request, (r, c) => this.coordinator.syncGroup(r, c))
   }
 
   async heartbeat(input: Partial<RequestInputOf<typeof heartbeat>>, version = 4): Promise<number> {
     const request = { groupId: 'g', generationId: 1, memberId: '', ...input }
     const handle = this.coordinator.heartbeat.bind(this.coordinator)
-    return (await this.#call(heartbeat, version, request, handle)).errorCode
+    return (await this.call(heartbeat, version, request, handle)).errorCode
   }
 
   leave(input: Partial<RequestInputOf<typeof leaveGroup>>, version = 5) {
     const request = { groupId: 'g', ...input }
-    return this.#call(leaveGroup, version, request, (r, c) => this.coordinator.leaveGroup(r, c))
+    return this.call(leaveGroup, version, request, (r, c) => this.coordinator.leaveGroup(r, c))
   }
 
   commit(input: Partial<RequestInputOf<typeof offsetCommit>>, version = 9) {
     const request = { groupId: 'g', memberId: '', topics: [], ...input }
-    return this.#call(offsetCommit, version, request, (r, c) => this.coordinator.offsetCommit(r, c))
+    return this.call(offsetCommit, version, request, (r, c) => this.coordinator.offsetCommit(r, c))
   }
 
   /** Commits one offset of t-0 and returns its error code. */
@@ -182,7 +195,7 @@ export class GroupRig {
   }
 
   fetch(input: RequestInputOf<typeof offsetFetch>, version = 9) {
-    return this.#call(offsetFetch, version, input, (r, c) => this.coordinator.offsetFetch(r, c))
+    return this.call(offsetFetch, version, input, (r, c) => this.coordinator.offsetFetch(r, c))
   }
 
   /** The committed offset of t-0, or the error as a text. */
@@ -195,18 +208,18 @@ export class GroupRig {
   }
 
   list(input: RequestInputOf<typeof listGroups> = {}, version = 5) {
-    return this.#call(listGroups, version, input, (r, c) => this.coordinator.listGroups(r, c))
+    return this.call(listGroups, version, input, (r, c) => this.coordinator.listGroups(r, c))
   }
 
   async describe(groupId = 'g', version = 6) {
     const handle = this.coordinator.describeGroups.bind(this.coordinator)
-    const { groups } = await this.#call(describeGroups, version, { groups: [groupId] }, handle)
+    const { groups } = await this.call(describeGroups, version, { groups: [groupId] }, handle)
     return groups[0]!
   }
 
   async delete(...groupsNames: string[]): Promise<number[]> {
     const handle = this.coordinator.deleteGroups.bind(this.coordinator)
-    const { results } = await this.#call(deleteGroups, 2, { groupsNames }, handle)
+    const { results } = await this.call(deleteGroups, 2, { groupsNames }, handle)
     return results.map(({ errorCode }) => errorCode)
   }
 
@@ -220,7 +233,7 @@ export class GroupRig {
       partitions: indexes.map((partitionIndex) => ({ partitionIndex })),
     }))
     const handle = this.coordinator.offsetDelete.bind(this.coordinator)
-    const answer = await this.#call(offsetDelete, 0, { groupId, topics }, handle)
+    const answer = await this.call(offsetDelete, 0, { groupId, topics }, handle)
     if (answer.errorCode !== 0) return errorName(answer.errorCode)
     return answer.topics
       .flatMap((topic) =>

@@ -1,13 +1,13 @@
 // How a classic group comes from one generation to the next: it waits until its members have joined (or are dropped), forms
 // the generation, and waits for their syncs. Also the members' sessions. Rules after Kafka's GroupMetadataManager.
 
-import type { BrokerConfigs } from '../base/config/broker-configs.ts'
-import type { Clock, Logger, Timers } from '../env/env.ts'
-import { ErrorCode } from '../protocol/error-codes.ts'
+import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
+import type { Clock, Logger, Timers } from '../../env/env.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type ClassicGroup, failedJoin, failedSync } from './classic-group.ts'
 import { type ClassicMember, NO_BYTES } from './classic-member.ts'
-import type { JoinGroupResponse } from './group-api.ts'
-import type { GroupMetadata } from './group-records.ts'
+import type { JoinGroupResponse } from '../group-api.ts'
+import type { GroupMetadata } from '../group-records.ts'
 
 /** What a group's logic needs of the shard that it lives in. */
 export interface GroupWorld {
@@ -220,19 +220,6 @@ export class Rebalancer {
     group.answerJoin(member, { ...failedJoin(''), errorCode })
     group.answerSync(member, { ...failedSync(), errorCode })
     group.remove(member.memberId)
-  }
-
-  /** Ends the group on this node: everyone who waits is told the error, nothing of it runs any more. */
-  kill(group: ClassicGroup, errorCode: ErrorCode): void {
-    group.transitionTo('Dead', this.#world.clock.nowMs())
-    group.joinTimer?.cancel()
-    this.#stopSyncTimer(group)
-    for (const timer of group.pendingJoins.values()) timer.cancel()
-    for (const member of group.members.values()) {
-      member.expiry?.cancel()
-      group.answerJoin(member, { ...failedJoin(member.memberId), errorCode })
-      group.answerSync(member, { ...failedSync(), errorCode })
-    }
   }
 
   #delayInitial(group: ClassicGroup, delayMs: number, remainingMs: number): void {

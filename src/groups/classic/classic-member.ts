@@ -1,8 +1,8 @@
 // A member of a classic group, as its coordinator knows it.
 
-import type { Random } from '../env/env.ts'
-import type { Timer } from '../env/env.ts'
-import type { JoinGroupResponse, SyncGroupResponse } from './group-api.ts'
+import type { Random } from '../../env/env.ts'
+import type { Timer } from '../../env/env.ts'
+import type { JoinGroupResponse, SyncGroupResponse } from '../group-api.ts'
 
 export interface GroupProtocol {
   readonly name: string

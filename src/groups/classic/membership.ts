@@ -1,24 +1,12 @@
 // SyncGroup, Heartbeat and LeaveGroup. Rules after Kafka's GroupMetadataManager (classicGroupSync and so on).
 
-import { assert } from '../base/assert.ts'
-import { ErrorCode } from '../protocol/error-codes.ts'
+import { assert } from '../../base/assert.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type ClassicGroup, failedSync } from './classic-group.ts'
 import { NO_BYTES } from './classic-member.ts'
-import type {
-  HeartbeatRequest,
-  LeaveGroupRequest,
-  SyncGroupRequest,
-  SyncGroupResponse,
-} from './group-api.ts'
+import type { LeavingMember, LeftMember } from '../group.ts'
+import type { HeartbeatRequest, SyncGroupRequest, SyncGroupResponse } from '../group-api.ts'
 import type { GroupWorld, Rebalancer } from './rebalance.ts'
-
-export type LeavingMember = LeaveGroupRequest['members'][number]
-
-export interface LeftMember {
-  readonly memberId: string
-  readonly groupInstanceId: string | null
-  readonly errorCode: ErrorCode
-}
 
 export class Memberships {
   readonly #world: GroupWorld

@@ -3,15 +3,16 @@
 //
 //   Empty ⇄ PreparingRebalance → CompletingRebalance → Stable; the latter two back to PreparingRebalance; any → Dead
 
-import { assert } from '../base/assert.ts'
-import type { Timer } from '../env/env.ts'
-import { ErrorCode } from '../protocol/error-codes.ts'
-import { decodeVersioned } from '../protocol/message.ts'
-import { consumerProtocolSubscription } from '../protocol/persisted/consumer-protocol.ts'
+import { assert } from '../../base/assert.ts'
+import type { Timer } from '../../env/env.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { decodeVersioned } from '../../protocol/message.ts'
+import { consumerProtocolSubscription } from '../../protocol/persisted/consumer-protocol.ts'
 import { ClassicMember, type GroupProtocol, NO_BYTES } from './classic-member.ts'
-import type { JoinGroupResponse, SyncGroupResponse } from './group-api.ts'
-import type { GroupMetadata } from './group-records.ts'
-import { PendingOffsets } from './pending-offsets.ts'
+import type { JoinGroupResponse, SyncGroupResponse } from '../group-api.ts'
+import type { CommittedEntry } from '../committed-offsets.ts'
+import type { CommitClaim, Group } from '../group.ts'
+import type { GroupMetadata, GroupMetadataRecord } from '../group-records.ts'
 
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable' | 'Dead'
 
@@ -25,7 +26,8 @@ const FROM: { readonly [State in GroupState]: readonly GroupState[] } = {
 
 export const CONSUMER_PROTOCOL_TYPE = 'consumer'
 
-export class ClassicGroup {
+export class ClassicGroup implements Group {
+  readonly type = 'classic'
   readonly groupId: string
   /** In the order in which they joined. */
   readonly members = new Map<string, ClassicMember>()
@@ -35,8 +37,6 @@ export class ClassicGroup {
   readonly pendingJoins = new Map<string, Timer>()
   /** Members of this generation that have not asked for their assignment yet. */
   readonly pendingSyncs = new Set<string>()
-  /** Of offset commits that are appended and not yet committed. */
-  readonly pendingOffsets = new PendingOffsets()
   generation = 0
   /** The generation whose assignment is being written, or was: a repeated SyncGroup must not write another. */
   assignedGeneration = 0
@@ -135,9 +135,65 @@ export class ClassicGroup {
     this.stateTimestampMs = nowMs
   }
 
-  /** Nothing but its id: may be forgotten when it has no offsets either. */
-  get isBlank(): boolean {
-    return this.#state === 'Empty' && this.pendingJoins.size === 0 && this.pendingOffsets.size === 0
+  get memberCount(): number {
+    return this.members.size
+  }
+
+  get isEmpty(): boolean {
+    return this.#state === 'Empty'
+  }
+
+  get isExpirable(): boolean {
+    return this.#state === 'Empty' && this.pendingJoins.size === 0
+  }
+
+  checkCommit(claim: CommitClaim): ErrorCode {
+    const { memberId, groupInstanceId, generationIdOrMemberEpoch: generation } = claim
+    if (generation < 0 && this.isEmpty) return ErrorCode.NONE
+    // TxnOffsetCommit names no member before version 3, and kafkajs never does.
+    if (generation < 0 && memberId === '' && groupInstanceId === null) {
+      return claim.isTransactional ? ErrorCode.NONE : ErrorCode.UNKNOWN_MEMBER_ID
+    }
+    const error = this.checkMember(memberId, groupInstanceId)
+    if (error !== ErrorCode.NONE) return error
+    if (generation !== this.generation) return ErrorCode.ILLEGAL_GENERATION
+    // A producer can't rejoin, so it has no use for this error.
+    const mustRejoin = this.is('CompletingRebalance') && !claim.isTransactional
+    return mustRejoin ? ErrorCode.REBALANCE_IN_PROGRESS : ErrorCode.NONE
+  }
+
+  checkFetch(): ErrorCode {
+    return ErrorCode.NONE
+  }
+
+  checkOffsetDelete(): ErrorCode {
+    const isKnown = this.isEmpty || this.protocolType === CONSUMER_PROTOCOL_TYPE
+    return isKnown ? ErrorCode.NONE : ErrorCode.NON_EMPTY_GROUP
+  }
+
+  unusedSinceMs({ topic, entry }: CommittedEntry): number | undefined {
+    if (this.protocolType === null) return entry.commitTimestampMs
+    if (this.isEmpty) {
+      return this.stateTimestampMs === -1 ? entry.commitTimestampMs : this.stateTimestampMs
+    }
+    const isUnused = this.is('Stable') && this.#subscribedTopics?.has(topic) === false
+    return isUnused ? entry.commitTimestampMs : undefined
+  }
+
+  tombstones(): GroupMetadataRecord[] {
+    return [{ type: 'group', group: this.groupId, metadata: null }]
+  }
+
+  stop(errorCode: ErrorCode): void {
+    this.transitionTo('Dead', this.stateTimestampMs)
+    this.joinTimer?.cancel()
+    this.syncTimer?.cancel()
+    for (const timer of this.pendingJoins.values()) timer.cancel()
+    for (const member of this.members.values()) {
+      member.expiry?.cancel()
+      this.answerJoin(member, { ...failedJoin(member.memberId), errorCode })
+      this.answerSync(member, { ...failedSync(), errorCode })
+    }
   }
 
   get awaitingJoins(): number {
@@ -313,10 +369,6 @@ export class ClassicGroup {
   isSubscribedTo(topic: string): boolean {
     if (this.protocolType !== CONSUMER_PROTOCOL_TYPE) return false
     return this.#subscribedTopics?.has(topic) ?? true
-  }
-
-  get knowsSubscription(): boolean {
-    return this.#subscribedTopics !== undefined
   }
 
   #computeSubscribedTopics(): ReadonlySet<string> | undefined {

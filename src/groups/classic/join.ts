@@ -1,11 +1,11 @@
 // JoinGroup: new members, members that come back, static members that replace themselves. Rules after Kafka's
 // GroupMetadataManager (classicGroupJoin…).
 
-import { assert } from '../base/assert.ts'
-import { ErrorCode } from '../protocol/error-codes.ts'
+import { assert } from '../../base/assert.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type ClassicGroup, failedJoin } from './classic-group.ts'
 import { ClassicMember, type GroupProtocol } from './classic-member.ts'
-import type { GroupRequestContext, JoinGroupRequest, JoinGroupResponse } from './group-api.ts'
+import type { GroupRequestContext, JoinGroupRequest, JoinGroupResponse } from '../group-api.ts'
 import { type GroupWorld, joined, type Rebalancer } from './rebalance.ts'
 
 /** KIP-394: a dynamic member first gets its id, then joins with it. */

@@ -1,31 +1,11 @@
-// Groups as ListGroups and DescribeGroups show them.
+// Classic groups as DescribeGroups shows them.
 
-import type { ErrorCode } from '../protocol/error-codes.ts'
+import type { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ClassicGroup } from './classic-group.ts'
 import { NO_BYTES } from './classic-member.ts'
-import type { DescribeGroupsResponse, ListGroupsRequest, ListGroupsResponse } from './group-api.ts'
+import type { DescribeGroupsResponse } from '../group-api.ts'
 
 export type GroupDescription = DescribeGroupsResponse['groups'][number]
-
-const GROUP_TYPE = 'classic'
-
-/** Empty filters let everything pass; they ignore case, as in Kafka. */
-export function listed(
-  groups: readonly ClassicGroup[],
-  { statesFilter, typesFilter }: ListGroupsRequest,
-): ListGroupsResponse['groups'] {
-  const states = new Set(statesFilter.map((state) => state.toLowerCase()))
-  const types = new Set(typesFilter.map((type) => type.toLowerCase()))
-  if (types.size > 0 && !types.has(GROUP_TYPE)) return []
-  return groups
-    .filter(({ state }) => states.size === 0 || states.has(state.toLowerCase()))
-    .map(({ groupId, protocolType, state }) => ({
-      groupId,
-      protocolType: protocolType ?? '',
-      groupState: state,
-      groupType: GROUP_TYPE,
-    }))
-}
 
 /** Undefined: there is no such group, or it can't be told; Kafka shows it as dead. */
 export function describeClassicGroup(

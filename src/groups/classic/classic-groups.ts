@@ -1,0 +1,130 @@
+// The classic groups of one shard. The log has each generation with its assignment; who is joining, and when a session ends, is known to
+// the coordinator alone and starts again with the next one.
+
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { ClassicProtocol, LeaveResult, LeavingMember } from '../group.ts'
+import type {
+  GroupRequestContext,
+  HeartbeatRequest,
+  JoinGroupRequest,
+  JoinGroupResponse,
+  SyncGroupRequest,
+  SyncGroupResponse,
+} from '../group-api.ts'
+import type { GroupHost } from '../group-host.ts'
+import type { GroupMetadata } from '../group-records.ts'
+import { ClassicGroup, failedJoin, failedSync } from './classic-group.ts'
+import { newMemberId } from './classic-member.ts'
+import { Joins } from './join.ts'
+import { Memberships } from './membership.ts'
+import { type GroupWorld, Rebalancer } from './rebalance.ts'
+
+export class ClassicGroups implements ClassicProtocol, GroupWorld {
+  readonly clock: GroupWorld['clock']
+  readonly timers: GroupWorld['timers']
+  readonly log: GroupWorld['log']
+  readonly configs: GroupWorld['configs']
+  readonly #host: GroupHost
+  readonly #rebalancer: Rebalancer
+  readonly #joins: Joins
+  readonly #memberships: Memberships
+
+  constructor(host: GroupHost) {
+    this.#host = host
+    this.clock = host.env.clock
+    this.timers = host.env.timers
+    this.log = host.env.log
+    this.configs = host.configs
+    this.#rebalancer = new Rebalancer(this)
+    this.#joins = new Joins(this, this.#rebalancer)
+    this.#memberships = new Memberships(this, this.#rebalancer)
+  }
+
+  /** Starts the sessions of a group that was made from its record. A record with members but no leader asks for a rebalance. */
+  resume(group: ClassicGroup): void {
+    for (const member of group.members.values()) this.#rebalancer.touch(group, member)
+    if (group.leader !== null || group.members.size === 0) return
+    group.leader = group.members.keys().next().value ?? null
+    this.#rebalancer.prepare(group, 'the group was converted from the consumer protocol')
+  }
+
+  /** An empty group that has no record yet; undefined if the node has too many groups. */
+  create(groupId: string): ClassicGroup | undefined {
+    if (!this.#host.mayAddGroup()) return undefined
+    const group = new ClassicGroup(groupId)
+    this.#host.add(group)
+    return group
+  }
+
+  join(request: JoinGroupRequest, context: GroupRequestContext): Promise<JoinGroupResponse> {
+    const { groupId, memberId } = request
+    const fail = (errorCode: ErrorCode): Promise<JoinGroupResponse> =>
+      Promise.resolve({ ...failedJoin(memberId), errorCode })
+    const known = this.#group(groupId)
+    if (known === undefined && this.#host.groups.has(groupId)) {
+      return fail(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
+    }
+    if (known === undefined && memberId !== '') return fail(ErrorCode.UNKNOWN_MEMBER_ID)
+    const group = known ?? this.create(groupId)
+    if (group === undefined) return fail(ErrorCode.POLICY_VIOLATION)
+    const response = this.#joins.join(group, request, context)
+    // A refused first join leaves nothing behind.
+    this.released(group)
+    return response
+  }
+
+  sync(request: SyncGroupRequest): Promise<SyncGroupResponse> {
+    const group = this.#group(request.groupId)
+    if (group !== undefined) return this.#memberships.sync(group, request)
+    return Promise.resolve({ ...failedSync(), errorCode: ErrorCode.UNKNOWN_MEMBER_ID })
+  }
+
+  heartbeat(request: HeartbeatRequest): Promise<ErrorCode> {
+    const group = this.#group(request.groupId)
+    if (group === undefined) return Promise.resolve(ErrorCode.UNKNOWN_MEMBER_ID)
+    return Promise.resolve(this.#memberships.heartbeat(group, request))
+  }
+
+  leave(groupId: string, leaving: readonly LeavingMember[]): Promise<LeaveResult> {
+    const group = this.#group(groupId)
+    const errorCode = ErrorCode.UNKNOWN_MEMBER_ID
+    const members =
+      group === undefined
+        ? leaving.map(({ memberId, groupInstanceId }) => ({ memberId, groupInstanceId, errorCode }))
+        : this.#memberships.leave(group, leaving)
+    return Promise.resolve({ errorCode: ErrorCode.NONE, members })
+  }
+
+  /** An offset commit counts as a heartbeat of a classic group's member. */
+  touch(groupId: string, memberId: string): void {
+    const group = this.#group(groupId)
+    const member = group?.members.get(memberId)
+    if (group !== undefined && member !== undefined) this.#rebalancer.touch(group, member)
+  }
+
+  /** Forgets a classic group that was created for a request and has neither members, records nor offsets. */
+  releaseIfUnused(groupId: string): void {
+    const group = this.#group(groupId)
+    // A group that was stable once has its last generation written or on its way.
+    if (group === undefined || !group.isExpirable || group.generation !== 0) return
+    if (this.#host.stored.all.has(groupId) || this.#host.offsets.hasGroup(groupId)) return
+    this.#host.remove(group, ErrorCode.UNKNOWN_MEMBER_ID)
+  }
+
+  released(group: ClassicGroup): void {
+    this.releaseIfUnused(group.groupId)
+  }
+
+  persist({ groupId }: ClassicGroup, metadata: GroupMetadata): Promise<ErrorCode> {
+    return this.#host.shard.append([{ type: 'group', group: groupId, metadata }]).settled
+  }
+
+  newMemberId(prefix: string): string {
+    return newMemberId(prefix, this.#host.env.random)
+  }
+
+  #group(groupId: string): ClassicGroup | undefined {
+    const group = this.#host.groups.get(groupId)
+    return group instanceof ClassicGroup ? group : undefined
+  }
+}

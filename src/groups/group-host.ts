@@ -1,0 +1,112 @@
+// The groups that this node coordinates in one shard, and how their decisions reach the log. Decisions run at once, in the order of their
+// requests, against the state after all pending writes; each response waits until that state is committed.
+
+import { ErrorCode } from '../protocol/error-codes.ts'
+import type { CoordinatorShard } from '../replicated/coordinator-shard.ts'
+import { ClassicGroups } from './classic/classic-groups.ts'
+import type { Group } from './group.ts'
+import type { GroupCoordinatorOptions } from './group-api.ts'
+import { GroupBatch, GroupError } from './group-batch.ts'
+import type { ShardOffsets } from './shard-offsets.ts'
+import type { ShardRecord, StoredGroups } from './stored-groups.ts'
+
+export interface GroupHostOptions extends GroupCoordinatorOptions {
+  readonly shard: CoordinatorShard<ShardRecord>
+  readonly stored: StoredGroups
+  readonly offsets: ShardOffsets
+  /** Whether the node may coordinate one more group. */
+  readonly mayAddGroup: () => boolean
+}
+
+export class GroupHost {
+  readonly env: GroupHostOptions['env']
+  readonly configs: GroupHostOptions['configs']
+  readonly metadata: GroupHostOptions['metadata']
+  readonly shard: GroupHostOptions['shard']
+  readonly stored: StoredGroups
+  readonly offsets: ShardOffsets
+  readonly mayAddGroup: () => boolean
+  readonly classic: ClassicGroups
+  /** This node's metadata is at least as new as any that an earlier coordinator acted on. */
+  isMetadataCurrent = false
+  /** Empty while this node does not serve the shard. */
+  readonly #groups = new Map<string, Group>()
+
+  constructor(options: GroupHostOptions) {
+    this.env = options.env
+    this.configs = options.configs
+    this.metadata = options.metadata
+    this.shard = options.shard
+    this.stored = options.stored
+    this.offsets = options.offsets
+    this.mayAddGroup = options.mayAddGroup
+    this.classic = new ClassicGroups(this)
+  }
+
+  get groups(): ReadonlyMap<string, Group> {
+    return this.#groups
+  }
+
+  /** Starts the group. Requests that wait in a group that it replaces are told to rejoin. */
+  add(group: Group): void {
+    this.#groups.get(group.groupId)?.stop(ErrorCode.REBALANCE_IN_PROGRESS)
+    this.#groups.set(group.groupId, group)
+    group.start?.()
+  }
+
+  remove(group: Group, errorCode: ErrorCode): void {
+    this.#groups.delete(group.groupId)
+    group.stop(errorCode)
+  }
+
+  /**
+   * Decides and appends before it returns. `decide` finds the group in `batch.group`, and creates or converts it with `batch.replace`,
+   * which counts against `chronik.groups.max`. Resolves when everything that the decision wrote or saw is committed.
+   */
+  async write<Response>(
+    groupId: string,
+    decide: (batch: GroupBatch) => Response | GroupError,
+  ): Promise<Response | GroupError> {
+    if (this.shard.unavailable !== ErrorCode.NONE) return new GroupError(this.shard.unavailable)
+    const before = this.#groups.get(groupId)
+    const batch = new GroupBatch(before)
+    let response = decide(batch)
+    const isNew = before === undefined && batch.group !== undefined
+    if (!(response instanceof GroupError) && isNew && !this.mayAddGroup()) {
+      const message = 'The coordinator has reached its limit of groups (chronik.groups.max).'
+      response = new GroupError(ErrorCode.POLICY_VIOLATION, message)
+    }
+    if (response instanceof GroupError) {
+      batch.rollBack()
+      // A deposed coordinator must not fence a member, or deny that a group exists.
+      const error = (await this.shard.flushed(groupId)) || (await this.shard.confirm())
+      return error === ErrorCode.NONE ? response : new GroupError(error)
+    }
+    const error = await this.#append(groupId, batch)
+    return error === ErrorCode.NONE ? response : new GroupError(error)
+  }
+
+  /** A linearizable read of the group (law R9). `answer` must not keep references to state that changes. */
+  async read<Response>(
+    groupId: string,
+    answer: (group: Group | undefined) => Response | GroupError,
+  ): Promise<Response | GroupError> {
+    const unconfirmed = (await this.shard.confirm()) || this.shard.unavailable
+    if (unconfirmed !== ErrorCode.NONE) return new GroupError(unconfirmed)
+    const response = answer(this.#groups.get(groupId))
+    const error = await this.shard.flushed(groupId)
+    return error === ErrorCode.NONE ? response : new GroupError(error)
+  }
+
+  #append(groupId: string, batch: GroupBatch): Promise<ErrorCode> {
+    const { records, group } = batch
+    const write = records.length > 0 ? this.shard.append(records, { key: groupId }) : undefined
+    if (write?.accepted === false) {
+      batch.rollBack()
+    } else if (this.shard.serving !== undefined) {
+      if (group !== undefined && group !== this.#groups.get(groupId)) this.add(group)
+      batch.runEffects()
+    }
+    return write?.settled ?? this.shard.flushed(groupId)
+  }
+}

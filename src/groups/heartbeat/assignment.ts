@@ -1,0 +1,35 @@
+// Sets of partitions, in the shape that records and messages share.
+
+interface TopicPartitions {
+  readonly topicId: string
+  readonly partitions: readonly number[]
+}
+
+/** Those that the coordinator makes name each topic and each partition once, and no topic without partitions. */
+export type Assignment = readonly TopicPartitions[]
+
+export const NO_PARTITIONS: readonly never[] = []
+
+export function partitionCountOf(assignment: Assignment): number {
+  let count = 0
+  for (const { partitions } of assignment) count += partitions.length
+  return count
+}
+
+/** A membership test in constant time. */
+export function lookupOf(assignment: Assignment): (topicId: string, partition: number) => boolean {
+  const topics = new Map(
+    assignment.map(({ topicId, partitions }) => [topicId, new Set(partitions)]),
+  )
+  return (topicId, partition) => topics.get(topicId)?.has(partition) === true
+}
+
+export function isSubset(part: Assignment, whole: Assignment): boolean {
+  const has = lookupOf(whole)
+  return part.every(({ topicId, partitions }) => partitions.every((one) => has(topicId, one)))
+}
+
+/** Whatever their order. */
+export function isSameAssignment(a: Assignment, b: Assignment): boolean {
+  return a === b || (partitionCountOf(a) === partitionCountOf(b) && isSubset(a, b))
+}

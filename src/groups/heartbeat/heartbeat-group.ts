@@ -1,0 +1,247 @@
+// What consumer groups (KIP-848) and share groups (KIP-932) have in common: members that live by heartbeats, a group epoch that rises
+// whenever members, subscriptions or topics change, and a target assignment that the coordinator computes for an epoch.
+//
+// All durable state is in `table`, and changes only through a `GroupBatch`. Other fields are indexes of the table, or timers.
+
+import { crc32c } from '../../base/crc32c.ts'
+import type { ErrorCode } from '../../protocol/error-codes.ts'
+import type { CommittedEntry } from '../committed-offsets.ts'
+import type { CommitClaim, Group, GroupType } from '../group.ts'
+import type { GroupBatch } from '../group-batch.ts'
+import type { GroupHost } from '../group-host.ts'
+import type { OffsetRecord } from '../group-records.ts'
+import { type Assignment, isSameAssignment, NO_PARTITIONS } from './assignment.ts'
+import { MemberTimers } from './member-timers.ts'
+import { type KeyedRecord, RecordTable, type RecordType } from './record-table.ts'
+
+/** A type of group, as `kinds.ts` registers it. */
+export interface GroupKind {
+  /** All of its record types. */
+  readonly recordTypes: readonly RecordType<unknown>[]
+  /** A group without records; the shard loads its table, and then starts it. */
+  create(host: GroupHost, groupId: string): Group & { readonly table: RecordTable }
+}
+
+export interface HeartbeatRecordTypes<Member, Current> {
+  readonly epoch: RecordType<{ readonly epoch: number; readonly metadataHash: number }>
+  readonly member: RecordType<Member>
+  readonly targetEpoch: RecordType<{
+    readonly assignmentEpoch: number
+    readonly assignmentTimestamp: number
+  }>
+  readonly target: RecordType<{ readonly topicPartitions: Assignment }>
+  /** A member's epoch and current assignment. */
+  readonly current: RecordType<Current>
+}
+
+/** Of a group that has never had a member, as in Kafka. */
+const INITIAL_EPOCH = 1
+/** Until a member's removal is tried again, if the log refused it. */
+const EXPIRY_RETRY_MS = 1_000
+
+export abstract class HeartbeatGroup<
+  Member extends { readonly subscribedTopicNames: readonly string[] },
+  Current,
+> implements Group {
+  abstract readonly type: GroupType
+  abstract readonly state: string
+  abstract readonly protocolType: string
+  abstract readonly isExpirable: boolean
+  readonly groupId: string
+  readonly host: GroupHost
+  readonly table: RecordTable
+  readonly #types: HeartbeatRecordTypes<Member, Current>
+  readonly #timers: MemberTimers[] = []
+  readonly #sessions: MemberTimers
+  /** How many subscriptions name each topic. */
+  readonly #subscriptions = new Map<string, number>()
+  /** Of the subscribed topics, at a `topicsVersion`. */
+  #hash: { readonly version: number; readonly value: number } | undefined
+  /** When this coordinator last computed a target assignment, on the monotonic clock. */
+  #assignedAtMs = -Infinity
+
+  constructor(host: GroupHost, groupId: string, types: HeartbeatRecordTypes<Member, Current>) {
+    this.groupId = groupId
+    this.host = host
+    this.table = new RecordTable(groupId)
+    this.#types = types
+    this.#sessions = this.memberTimers('its session timed out')
+    this.table.watch(types.member, (_, before, after) =>
+      this.countSubscription(before?.subscribedTopicNames, after?.subscribedTopicNames),
+    )
+  }
+
+  abstract checkCommit(claim: CommitClaim, offsets: readonly OffsetRecord[]): ErrorCode
+  abstract checkFetch(memberId: string | null, memberEpoch: number): ErrorCode
+  abstract checkOffsetDelete(): ErrorCode
+  abstract unusedSinceMs(offset: CommittedEntry): number | undefined
+  protected abstract sessionTimeoutMs(memberId: string): number
+
+  /** By member id. */
+  get members(): ReadonlyMap<string, Member> {
+    return this.table.all(this.#types.member)
+  }
+
+  get memberCount(): number {
+    return this.members.size
+  }
+
+  get isEmpty(): boolean {
+    return this.members.size === 0
+  }
+
+  get epoch(): number {
+    return this.table.get(this.#types.epoch)?.epoch ?? INITIAL_EPOCH
+  }
+
+  /** The group epoch that the target assignment was computed for. */
+  get assignmentEpoch(): number {
+    return this.table.get(this.#types.targetEpoch)?.assignmentEpoch ?? INITIAL_EPOCH
+  }
+
+  current(memberId: string): Current | undefined {
+    return this.table.get(this.#types.current, memberId)
+  }
+
+  target(memberId: string): Assignment {
+    return this.table.get(this.#types.target, memberId)?.topicPartitions ?? NO_PARTITIONS
+  }
+
+  /** Names of topics, whether they exist or not. */
+  subscribedTopics(): Iterable<string> {
+    return this.#subscriptions.keys()
+  }
+
+  isSubscribedTo(topic: string): boolean {
+    return this.#subscriptions.has(topic)
+  }
+
+  /** A new coordinator gives every member a full session. */
+  start(): void {
+    for (const memberId of this.members.keys()) this.touch(memberId)
+  }
+
+  stop(_errorCode: ErrorCode): void {
+    for (const timers of this.#timers) timers.clear()
+  }
+
+  /** Restarts the member's session. Call it from `batch.onAppended`. */
+  touch(memberId: string): void {
+    this.#sessions.set(memberId, this.sessionTimeoutMs(memberId))
+  }
+
+  /** In the order in which Kafka can replay them: the group epoch goes last. */
+  tombstones(): KeyedRecord[] {
+    const { current, target, targetEpoch, epoch } = this.#types
+    const first: readonly RecordType<unknown>[] = [current, target, targetEpoch]
+    const rankOf = ({ recordType }: KeyedRecord): number => {
+      if (recordType === epoch) return first.length + 1
+      return first.includes(recordType) ? first.indexOf(recordType) : first.length
+    }
+    return [...this.table.records()]
+      .toSorted((a, b) => rankOf(a) - rankOf(b))
+      .map((record) => ({ ...record, value: null }))
+  }
+
+  /** Makes the target assignment stale. */
+  bumpEpoch(batch: GroupBatch, epoch = this.epoch + 1): void {
+    batch.put(this.table, this.#types.epoch, '', { epoch, metadataHash: this.#metadataHash() })
+  }
+
+  /** Whether a subscribed topic was created or deleted, or got more partitions, since the epoch rose. Cheap enough for each heartbeat. */
+  get haveTopicsChanged(): boolean {
+    // A new coordinator may know less than its predecessor, and would revoke the partitions of topics that it has not heard of.
+    if (!this.host.isMetadataCurrent) return false
+    return this.#metadataHash() !== this.table.get(this.#types.epoch)?.metadataHash
+  }
+
+  /** How long until the next target assignment may be computed; 0 if now. */
+  assignmentDelayMs(intervalMs: number): number {
+    return Math.max(0, this.#assignedAtMs + intervalMs - this.host.env.clock.monotonicMs())
+  }
+
+  /** Sets the target assignment of the group epoch. Only the members whose target changes get a record. */
+  setTarget(batch: GroupBatch, targets: ReadonlyMap<string, Assignment>): void {
+    const { target, targetEpoch } = this.#types
+    const { clock } = this.host.env
+    for (const [memberId, topicPartitions] of targets) {
+      const before = this.table.get(target, memberId)?.topicPartitions
+      if (before !== undefined && isSameAssignment(before, topicPartitions)) continue
+      batch.put(this.table, target, memberId, { topicPartitions })
+    }
+    const value = { assignmentEpoch: this.epoch, assignmentTimestamp: clock.nowMs() }
+    batch.put(this.table, targetEpoch, '', value)
+    if (targets.size > 0) this.#assignedAtMs = clock.monotonicMs()
+  }
+
+  /** Deletes the member's records and timers, and leaves the group epoch as it is. */
+  deleteMember(batch: GroupBatch, memberId: string): void {
+    const { current, target, member } = this.#types
+    batch.put(this.table, current, memberId, null)
+    batch.put(this.table, target, memberId, null)
+    batch.put(this.table, member, memberId, null)
+    batch.onAppended(() => {
+      for (const timers of this.#timers) timers.cancel(memberId)
+    })
+  }
+
+  /** The members left or timed out. */
+  removeMembers(batch: GroupBatch, memberIds: Iterable<string>): void {
+    for (const memberId of memberIds) this.deleteMember(batch, memberId)
+    this.bumpEpoch(batch)
+    if (this.isEmpty) this.setTarget(batch, new Map())
+  }
+
+  /** Timeouts that remove their member. They end with the member, and with the group. */
+  protected memberTimers(reason: string): MemberTimers {
+    const { host, groupId } = this
+    const timers = new MemberTimers(host.env, (memberId) => {
+      // Appending the removal cancels this.
+      timers.set(memberId, EXPIRY_RETRY_MS)
+      void host.write(groupId, (batch) => {
+        this.removeMembers(batch, [memberId])
+        const fields = { event: 'group', group: groupId, member: memberId, reason }
+        batch.onAppended(() => host.env.log.info('group member expired', fields))
+      })
+    })
+    this.#timers.push(timers)
+    return timers
+  }
+
+  /** For watchers of records that subscribe the group to topics. */
+  protected countSubscription(before: readonly string[] = [], after: readonly string[] = []): void {
+    if (before === after) return
+    for (const topic of after) {
+      if (countIn(this.#subscriptions, topic, 1) === 1) this.#hash = undefined
+    }
+    for (const topic of before) {
+      if (countIn(this.#subscriptions, topic, -1) === 0) this.#hash = undefined
+    }
+  }
+
+  /** A sum, so that the order of the topics does not matter. It has 52 bits, and is not Kafka's: only coordinators compare it. */
+  #metadataHash(): number {
+    const { metadata } = this.host
+    const version = metadata.topicsVersion()
+    if (this.#hash?.version === version) return this.#hash.value
+    let value = 0
+    for (const topic of this.#subscriptions.keys()) {
+      const count = metadata.partitionCount(topic)
+      if (count === undefined) continue
+      const id = metadata.topicId(topic)
+      const high = crc32c(Buffer.from(`${count}/${id}`)) >>> 12
+      const low = crc32c(Buffer.from(`${id}/${topic}/${count}`)) >>> 0
+      value = (value + high * 2 ** 32 + low) % 2 ** 52
+    }
+    this.#hash = { version, value }
+    return value
+  }
+}
+
+/** Adds to the key's count, and returns the sum. A count of 0 takes no memory. */
+export function countIn<Key>(counts: Map<Key, number>, key: Key, by: number): number {
+  const count = (counts.get(key) ?? 0) + by
+  if (count === 0) counts.delete(key)
+  else counts.set(key, count)
+  return count
+}

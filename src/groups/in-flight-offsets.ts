@@ -1,0 +1,53 @@
+// The offset commits that this coordinator has appended, and that are not applied yet. A deletion of the group or of a topic must cover
+// them too: by the time it commits they are there.
+
+import type { CommittedEntry } from './committed-offsets.ts'
+
+interface InFlight {
+  /** The last one that was appended. */
+  offset: CommittedEntry
+  count: number
+  transactionalCount: number
+}
+
+export class InFlightOffsets {
+  /** By group and `partitionKey`; no map in it is empty. */
+  readonly #groups = new Map<string, Map<string, InFlight>>()
+
+  hasGroup(group: string): boolean {
+    return this.#groups.has(group)
+  }
+
+  get(group: string, topic: string, partition: number): Readonly<InFlight> | undefined {
+    return this.#groups.get(group)?.get(partitionKey(topic, partition))
+  }
+
+  *of(group: string): Generator<CommittedEntry, void, void> {
+    for (const { offset } of this.#groups.get(group)?.values() ?? []) yield offset
+  }
+
+  /** Returns the function that removes them again. */
+  add(group: string, offsets: readonly CommittedEntry[], isTransactional: boolean): () => void {
+    const count = (by: number): void => {
+      const keys = this.#groups.get(group) ?? new Map<string, InFlight>()
+      for (const offset of offsets) {
+        const key = partitionKey(offset.topic, offset.partition)
+        const known = keys.get(key) ?? { offset, count: 0, transactionalCount: 0 }
+        if (by > 0) known.offset = offset
+        known.count += by
+        if (isTransactional) known.transactionalCount += by
+        if (known.count === 0) keys.delete(key)
+        else keys.set(key, known)
+      }
+      if (keys.size === 0) this.#groups.delete(group)
+      else this.#groups.set(group, keys)
+    }
+    count(1)
+    return () => count(-1)
+  }
+}
+
+/** No legal topic name has a slash. */
+export function partitionKey(topic: string, partition: number): string {
+  return `${topic}/${partition}`
+}

@@ -1,0 +1,88 @@
+// The committed records of a shard's groups, which every replica keeps, so that it can take over without reading the log again.
+
+import type { LogRecord } from '../records/read.ts'
+import {
+  decodeGroupRecord,
+  encodeGroupRecord,
+  type GroupMetadata,
+  type GroupMetadataRecord,
+  type GroupRecord,
+  type KeyValue,
+} from './group-records.ts'
+import type { GroupKind } from './heartbeat/heartbeat-group.ts'
+import { type KeyedRecord, RecordTable, type RecordType } from './heartbeat/record-table.ts'
+import { GROUP_KINDS } from './kinds.ts'
+
+/** Everything in `__consumer_offsets` that this build understands. */
+export type ShardRecord = GroupRecord | KeyedRecord
+
+export type StoredGroup =
+  | { readonly kind: 'classic'; readonly metadata: GroupMetadata }
+  | { readonly kind: GroupKind; readonly table: RecordTable }
+
+interface KnownType {
+  readonly kind: GroupKind
+  readonly type: RecordType<unknown>
+}
+
+const RECORD_TYPES: ReadonlyMap<number, KnownType> = new Map(
+  GROUP_KINDS.flatMap((kind) => kind.recordTypes.map((type) => [type.id, { kind, type }] as const)),
+)
+
+export function encodeShardRecord(record: ShardRecord): KeyValue {
+  if (record.type !== 'keyed') return encodeGroupRecord(record)
+  const { recordType, group, subject, value } = record
+  return {
+    key: recordType.encodeKey(group, subject),
+    value: value === null ? null : recordType.encodeValue(value),
+  }
+}
+
+/** Undefined for a record type that is not known here. Throws ProtocolError on a malformed record. */
+export function decodeShardRecord(
+  record: Pick<LogRecord, 'key' | 'value'>,
+): ShardRecord | undefined {
+  const decoded = decodeGroupRecord(record)
+  if (decoded.type !== 'other') return decoded
+  const { key, value } = record
+  if (key === null || key.length < 2) return undefined
+  const recordType = RECORD_TYPES.get((key[0]! << 8) | key[1]!)?.type
+  if (recordType === undefined) return undefined
+  return {
+    type: 'keyed',
+    recordType,
+    ...recordType.decodeKey(key),
+    value: value === null ? null : recordType.decodeValue(value),
+  }
+}
+
+export class StoredGroups {
+  readonly #groups = new Map<string, StoredGroup>()
+
+  get all(): ReadonlyMap<string, StoredGroup> {
+    return this.#groups
+  }
+
+  /** A value replaces a group of another type, whose tombstones compaction may have removed. A tombstone affects only its own type. */
+  apply(record: GroupMetadataRecord | KeyedRecord): void {
+    const { group } = record
+    const known = this.#groups.get(group)
+    if (record.type === 'group') {
+      const { metadata } = record
+      if (metadata !== null) this.#groups.set(group, { kind: 'classic', metadata })
+      else if (known?.kind === 'classic') this.#groups.delete(group)
+      return
+    }
+    const { kind } = RECORD_TYPES.get(record.recordType.id)!
+    const own = known !== undefined && known.kind === kind ? known.table : undefined
+    if (own === undefined && record.value === null) return
+    const table = own ?? new RecordTable(group)
+    table.apply(record)
+    if (table.isEmpty) this.#groups.delete(group)
+    else if (own === undefined) this.#groups.set(group, { kind, table })
+  }
+
+  clear(): void {
+    this.#groups.clear()
+  }
+}

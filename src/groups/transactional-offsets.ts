@@ -1,0 +1,88 @@
+// The offsets that open transactions have written to a shard. They count once their transaction's marker commits them. The later record
+// wins, not the later marker, because that is the record which compaction keeps: so an offset is dropped from here as soon as a later
+// record of its key counts.
+
+import type { CommittedEntry } from './committed-offsets.ts'
+import type { OffsetRecord } from './group-records.ts'
+import { partitionKey } from './in-flight-offsets.ts'
+
+interface Pending {
+  readonly producerId: number
+  readonly record: OffsetRecord
+}
+
+export class TransactionalOffsets {
+  /** By group and `partitionKey`, in log order, one for each producer. Nothing in these maps is empty. */
+  readonly #groups = new Map<string, Map<string, Pending[]>>()
+  readonly #producers = new Map<number, Set<Pending>>()
+
+  /** Records must be added in log order. */
+  add(producerId: number, record: OffsetRecord): void {
+    const earlier = this.#of(record).find((pending) => pending.producerId === producerId)
+    if (earlier !== undefined) this.#remove(earlier)
+    const pending = { producerId, record }
+    const keys = this.#groups.get(record.group) ?? new Map<string, Pending[]>()
+    keys.set(partitionKey(record.topic, record.partition), [...this.#of(record), pending])
+    this.#groups.set(record.group, keys)
+    this.#producers.set(producerId, (this.#producers.get(producerId) ?? new Set()).add(pending))
+  }
+
+  /** A commit outside transactions, or a tombstone, follows all that is pending for its key. */
+  supersede(record: OffsetRecord): void {
+    for (const pending of this.#of(record)) this.#remove(pending)
+  }
+
+  /** Returns the records that count from now on. */
+  end(producerId: number, committed: boolean): OffsetRecord[] {
+    const ended = [...(this.#producers.get(producerId) ?? [])]
+    for (const pending of ended) {
+      const ofKey = this.#of(pending.record)
+      const outdated = committed ? ofKey.slice(0, ofKey.indexOf(pending) + 1) : [pending]
+      for (const one of outdated) this.#remove(one)
+    }
+    return committed ? ended.map(({ record }) => record) : []
+  }
+
+  has(group: string, topic: string, partition: number): boolean {
+    return this.#groups.get(group)?.has(partitionKey(topic, partition)) === true
+  }
+
+  hasGroup(group: string): boolean {
+    return this.#groups.has(group)
+  }
+
+  groups(): Iterable<string> {
+    return this.#groups.keys()
+  }
+
+  /** In log order for each key. */
+  *of(group: string): Generator<CommittedEntry, void, void> {
+    for (const ofKey of this.#groups.get(group)?.values() ?? []) {
+      for (const { record } of ofKey) {
+        if (record.entry !== null) yield { ...record, entry: record.entry }
+      }
+    }
+  }
+
+  clear(): void {
+    this.#groups.clear()
+    this.#producers.clear()
+  }
+
+  #of({ group, topic, partition }: OffsetRecord): readonly Pending[] {
+    return this.#groups.get(group)?.get(partitionKey(topic, partition)) ?? []
+  }
+
+  #remove(pending: Pending): void {
+    const { producerId, record } = pending
+    const key = partitionKey(record.topic, record.partition)
+    const others = this.#of(record).filter((other) => other !== pending)
+    const keys = this.#groups.get(record.group)!
+    if (others.length > 0) keys.set(key, others)
+    else keys.delete(key)
+    if (keys.size === 0) this.#groups.delete(record.group)
+    const own = this.#producers.get(producerId)!
+    own.delete(pending)
+    if (own.size === 0) this.#producers.delete(producerId)
+  }
+}
