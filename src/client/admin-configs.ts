@@ -1,4 +1,4 @@
-// Configuration of topics and nodes: read and change.
+// Configuration of topics, nodes and groups: read and change.
 
 import { describeConfigs } from '../protocol/messages/describe-configs.ts'
 import { incrementalAlterConfigs } from '../protocol/messages/incremental-alter-configs.ts'
@@ -7,8 +7,8 @@ import { atController } from './admin-topics.ts'
 import type { Cluster } from './cluster.ts'
 
 export interface ConfigResource {
-  readonly type: 'topic' | 'broker'
-  /** A topic's name, or a node id (empty: the default of all nodes). */
+  readonly type: 'topic' | 'broker' | 'group'
+  /** A topic's name, a group id, or a node id (empty: the default of all nodes). */
   readonly name: string
 }
 
@@ -24,6 +24,7 @@ export interface ConfigEntry {
 export type ConfigOrigin =
   | 'unknown'
   | 'topic'
+  | 'group'
   | 'node'
   | 'default of all nodes'
   | 'file or flags'
@@ -37,8 +38,11 @@ const SOURCES: readonly ConfigOrigin[] = [
   'default of all nodes',
   'file or flags',
   'built in',
+  'unknown',
+  'unknown',
+  'group',
 ]
-const TYPES = { topic: 2, broker: 4 } as const
+const TYPES = { topic: 2, broker: 4, group: 32 } as const
 const SET = 0
 const DELETE = 1
 

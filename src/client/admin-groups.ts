@@ -1,34 +1,15 @@
-// Administration of consumer groups: list, describe, how far each came, delete.
+// Administration of groups of every type: list, describe, how far each came, delete.
 
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { decodeVersioned, type ResponseOf } from '../protocol/message.ts'
 import { deleteGroups } from '../protocol/messages/delete-groups.ts'
-import { describeGroups } from '../protocol/messages/describe-groups.ts'
-import { consumerProtocolAssignment } from '../protocol/persisted/consumer-protocol.ts'
 import { KafkaError, throwIfError } from './client-error.ts'
 import type { Cluster } from './cluster.ts'
 import { Coordinator } from './coordinator.ts'
+import { type DescribedGroup, describeGroupsAt } from './group-descriptions.ts'
 import { groupsOfNode, isComplete, type ListedGroup } from './group-list.ts'
 import { fetchCommitted } from './group-offsets.ts'
 import { findOffsets, keyOf, type TopicPartition } from './partition-offsets.ts'
 import { retrying } from './retrying.ts'
-
-export interface DescribedGroup {
-  readonly groupId: string
-  readonly state: string
-  readonly protocolType: string
-  /** The assignor, where the group has one. */
-  readonly protocol: string
-  readonly members: readonly DescribedMember[]
-}
-
-export interface DescribedMember {
-  readonly memberId: string
-  readonly groupInstanceId: string | null
-  readonly clientId: string
-  readonly clientHost: string
-  readonly assignment: readonly TopicPartition[]
-}
 
 export interface GroupProgress extends TopicPartition {
   /** The next offset to read; null: none is committed, so a member begins where its `auto.offset.reset` says. */
@@ -64,30 +45,11 @@ export async function describeGroup(
 ): Promise<DescribedGroup> {
   const timeoutMs = cluster.requestTimeoutMs
   return coordinator.call({ timeoutMs }, async (connection) => {
-    const answer = await connection.request(describeGroups, () => ({ groups: [groupId] }))
-    const group = answer.groups[0]
+    const group = (await describeGroupsAt(connection, [groupId])).get(groupId)
     if (group === undefined) throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `group ${groupId}`)
-    throwIfError(group.errorCode, `group ${groupId}`, group.errorMessage)
-    return describedOf(group)
+    if (group instanceof KafkaError) throw group
+    return group
   })
-}
-
-export function describedOf(
-  group: ResponseOf<typeof describeGroups>['groups'][number],
-): DescribedGroup {
-  return {
-    groupId: group.groupId,
-    state: group.groupState,
-    protocolType: group.protocolType,
-    protocol: group.protocolData,
-    members: group.members.map((member) => ({
-      memberId: member.memberId,
-      groupInstanceId: member.groupInstanceId,
-      clientId: member.clientId,
-      clientHost: member.clientHost,
-      assignment: group.protocolType === 'consumer' ? assignedTo(member.memberAssignment) : [],
-    })),
-  }
 }
 
 /** Where the group stands in each partition that it committed for or that a member has, sorted. */
@@ -140,12 +102,4 @@ export async function deleteGroup(cluster: Cluster, groupId: string): Promise<vo
     const answer = await connection.request(deleteGroups, () => ({ groupsNames: [groupId] }))
     for (const { errorCode } of answer.results) throwIfError(errorCode, `delete group ${groupId}`)
   })
-}
-
-function assignedTo(assignment: Uint8Array): TopicPartition[] {
-  if (assignment.length === 0) return []
-  const { value } = decodeVersioned(consumerProtocolAssignment, assignment, { newerAs: 'last' })
-  return value.assignedPartitions.flatMap(({ topic, partitions }) =>
-    partitions.map((partition) => ({ topic, partition })),
-  )
 }

@@ -1,6 +1,14 @@
 // A consumer's settings; the names after Kafka's, with units.
 
+/** Under `read_committed` a reader stops at the last stable offset, and skips the records of aborted transactions. */
+export type Isolation = 'read_uncommitted' | 'read_committed'
+
+/** As requests encode it. */
+export const ISOLATION_CODES = { read_uncommitted: 0, read_committed: 1 } as const
+
 export interface ConsumerOptions {
+  /** isolation.level. Unlike in Kafka's clients, the default is `read_committed`. */
+  readonly isolation: Isolation
   /** fetch.max.wait.ms: how long the broker may wait for `fetchBytesMin`. */
   readonly fetchWaitMs: number
   /** fetch.min.bytes */
@@ -17,6 +25,7 @@ export interface ConsumerOptions {
 }
 
 export const CONSUMER_DEFAULTS: ConsumerOptions = {
+  isolation: 'read_committed',
   fetchWaitMs: 500,
   fetchBytesMin: 1,
   fetchBytesMax: 16 * 1024 * 1024,

@@ -27,6 +27,7 @@ interface Progress extends TopicPartition {
   consumed: number | undefined
   /** As of the last answer; -1 before. */
   highWatermark: number
+  lastStableOffset: number
   fetching: boolean
   notBeforeMs: number
 }
@@ -64,6 +65,18 @@ export class Consumer {
     this.#arrived = []
   }
 
+  /** Adds partitions, or moves assigned ones to another position. The others are not disturbed. */
+  add(partitions: readonly Assigned[]): void {
+    this.remove(partitions)
+    for (const partition of partitions)
+      this.#partitions.set(keyOf(partition), progressOf(partition))
+  }
+
+  remove(partitions: readonly TopicPartition[]): void {
+    for (const partition of partitions) this.#partitions.delete(keyOf(partition))
+    this.#arrived = this.#arrived.filter(({ progress }) => this.#partitions.has(keyOf(progress)))
+  }
+
   get assignment(): TopicPartition[] {
     return [...this.#partitions.values()].map(({ topic, partition }) => ({ topic, partition }))
   }
@@ -77,6 +90,12 @@ export class Consumer {
   highWatermark(partition: TopicPartition): number | undefined {
     const highWatermark = this.#partitions.get(keyOf(partition))?.highWatermark
     return highWatermark === undefined || highWatermark < 0 ? undefined : highWatermark
+  }
+
+  /** As of the last response; undefined before the first. */
+  lastStableOffset(partition: TopicPartition): number | undefined {
+    const offset = this.#partitions.get(keyOf(partition))?.lastStableOffset
+    return offset === undefined || offset < 0 ? undefined : offset
   }
 
   /** Positions of what was handed out: what a group commits. */
@@ -219,6 +238,7 @@ export class Consumer {
       else if (answer.errorCode !== 0) this.#takeError(progress, answer.errorCode, failed)
       else {
         progress.highWatermark = answer.highWatermark
+        progress.lastStableOffset = answer.lastStableOffset
         if (answer.next === undefined) continue
         progress.position = answer.next
         this.#arrived.push({ progress, records: answer.records, next: answer.next })
@@ -268,11 +288,14 @@ export class Consumer {
       else byLookup.push({ topic, partition, at: from })
     }
     if (byLookup.length === 0) return
-    const found = await findOffsets(this.#cluster, byLookup, this.#options.retryBackoffMs * 5)
+    const { isolation, retryBackoffMs } = this.#options
+    const found = await findOffsets(this.#cluster, byLookup, retryBackoffMs * 5, isolation)
     const past = found.filter(({ offset }) => offset < 0)
     const ends = await findOffsets(
       this.#cluster,
       past.map(({ topic, partition }) => ({ topic, partition, at: 'end' })),
+      this.#cluster.requestTimeoutMs,
+      isolation,
     )
     const offsets = new Map([...found, ...ends].map((f) => [keyOf(f), f.offset]))
     for (const progress of partitions) {
@@ -302,6 +325,7 @@ function progressOf({ topic, partition, from }: Assigned): Progress {
     position: start,
     consumed: start,
     highWatermark: -1,
+    lastStableOffset: -1,
     fetching: false,
     notBeforeMs: 0,
   }

@@ -1,4 +1,4 @@
-// Finds the coordinator of a group and keeps the connection to it.
+// Finds the coordinator of a group or of a transactional id, and keeps the connection to it.
 
 import { findCoordinator } from '../protocol/messages/find-coordinator.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
@@ -7,20 +7,27 @@ import type { Cluster, RequestLane } from './cluster.ts'
 import type { BrokerConnection } from './connection.ts'
 import { retrying, type RetryLimits } from './retrying.ts'
 
-const GROUP = 0
+const KEY_TYPES = { group: 0, transaction: 1 } as const
 /** Since it, several keys are asked for at once. */
 const BATCHED_SINCE = 4
 
 export class Coordinator {
   readonly #cluster: Cluster
-  readonly #groupId: string
+  readonly #key: string
+  readonly #kind: keyof typeof KEY_TYPES
   readonly #lane: RequestLane
   #address: { nodeId: number; host: string; port: number } | undefined
 
   /** `lane`: of the caller's own, where its requests wait long. */
-  constructor(cluster: Cluster, groupId: string, lane: RequestLane = 'main') {
+  constructor(
+    cluster: Cluster,
+    key: string,
+    lane: RequestLane = 'main',
+    kind: keyof typeof KEY_TYPES = 'group',
+  ) {
     this.#cluster = cluster
-    this.#groupId = groupId
+    this.#key = key
+    this.#kind = kind
     this.#lane = lane
   }
 
@@ -54,13 +61,14 @@ export class Coordinator {
 
   async #find(): Promise<{ nodeId: number; host: string; port: number }> {
     const connection = await this.#cluster.anyConnection()
+    const keyType = KEY_TYPES[this.#kind]
     const answer = await connection.request(findCoordinator, (version) =>
       version < BATCHED_SINCE
-        ? { key: this.#groupId, keyType: GROUP }
-        : { coordinatorKeys: [this.#groupId], keyType: GROUP },
+        ? { key: this.#key, keyType }
+        : { coordinatorKeys: [this.#key], keyType },
     )
     const found = answer.coordinators[0] ?? answer
-    throwIfError(found.errorCode, `coordinator of group ${this.#groupId}`, found.errorMessage)
+    throwIfError(found.errorCode, `coordinator of ${this.#kind} ${this.#key}`, found.errorMessage)
     return { nodeId: found.nodeId, host: found.host, port: found.port }
   }
 }

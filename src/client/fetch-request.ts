@@ -11,15 +11,17 @@ import {
   wholeBatchBytesAt,
 } from '../records/batch-header.ts'
 import { BadBatchError, recordsOf, type LogRecord } from '../records/read.ts'
+import { AbortedFilter, type AbortedStart } from './aborted-filter.ts'
 import { throwIfError } from './client-error.ts'
 import type { Cluster, RequestLane } from './cluster.ts'
-import type { ConsumerOptions } from './consumer-options.ts'
+import { type ConsumerOptions, type Isolation, ISOLATION_CODES } from './consumer-options.ts'
 import { byTopic, keyOf, type TopicPartition } from './partition-offsets.ts'
 
 export interface FetchedPartition {
   readonly errorCode: number
   readonly highWatermark: number
-  /** From the offset asked on; control batches left out. */
+  readonly lastStableOffset: number
+  /** From the offset asked on, without control batches; under `read_committed` also without aborted records. */
   readonly records: readonly LogRecord[]
   /** The offset after the last batch; undefined when none came. */
   readonly next: number | undefined
@@ -44,9 +46,18 @@ export async function fetchFrom(
     ...one,
     leaderEpoch: cluster.leaderOf(one.topic, one.partition)?.epoch ?? -1,
   }))
-  for (const [key, { bytes, ...answer }] of await fetchBatches(cluster, at, led, options)) {
+  for (const [key, { bytes, aborted, ...answer }] of await fetchBatches(
+    cluster,
+    at,
+    led,
+    options,
+  )) {
     const from = offsets.get(key) ?? 0
-    partitions.set(key, { ...answer, ...recordsFrom(bytes, from, options.checkCrcs) })
+    const filter = new AbortedFilter(aborted)
+    partitions.set(key, {
+      ...answer,
+      ...recordsFrom(bytes, from, options.checkCrcs, Infinity, filter),
+    })
   }
   return partitions
 }
@@ -54,6 +65,9 @@ export async function fetchFrom(
 export interface FetchedBatches {
   readonly errorCode: number
   readonly highWatermark: number
+  readonly lastStableOffset: number
+  /** Empty under `read_uncommitted`. */
+  readonly aborted: readonly AbortedStart[]
   /** Batches as they came; the last one may be cut. */
   readonly bytes: Uint8Array
 }
@@ -63,12 +77,16 @@ export async function fetchBatches(
   cluster: Cluster,
   at: { readonly node: NetAddress; readonly lane: RequestLane },
   wanted: readonly (Wanted & { readonly leaderEpoch: number })[],
-  options: Omit<ConsumerOptions, 'checkCrcs' | 'onOutOfRange' | 'retryBackoffMs'>,
+  options: Omit<ConsumerOptions, 'checkCrcs' | 'onOutOfRange' | 'retryBackoffMs' | 'isolation'> & {
+    /** Default: `read_uncommitted`. */
+    readonly isolation?: Isolation
+  },
 ): Promise<Map<string, FetchedBatches>> {
   const connection = await cluster.connectionTo(at.node, at.lane)
   const answer = await connection.request(
     fetch,
     () => ({
+      isolationLevel: ISOLATION_CODES[options.isolation ?? 'read_uncommitted'],
       maxWaitMs: options.fetchWaitMs,
       minBytes: options.fetchBytesMin,
       maxBytes: options.fetchBytesMax,
@@ -89,10 +107,13 @@ export async function fetchBatches(
   const asked = new Set(wanted.map(keyOf))
   const partitions = new Map<string, FetchedBatches>()
   for (const { topic, partitions: answers } of answer.responses) {
-    for (const { partitionIndex, errorCode, highWatermark, records } of answers) {
+    for (const { partitionIndex, errorCode, highWatermark, records, ...more } of answers) {
       const key = keyOf({ topic, partition: partitionIndex })
       const bytes = records ?? new Uint8Array(0)
-      if (asked.has(key)) partitions.set(key, { errorCode, highWatermark, bytes })
+      if (!asked.has(key)) continue
+      const { lastStableOffset } = more
+      const aborted = more.abortedTransactions ?? []
+      partitions.set(key, { errorCode, highWatermark, lastStableOffset, aborted, bytes })
     }
   }
   return partitions
@@ -107,6 +128,7 @@ export function recordsFrom(
   offset: number,
   checkCrcs: boolean,
   partsMax = Infinity,
+  filter?: AbortedFilter,
 ): { records: LogRecord[]; next: number | undefined } {
   const records: LogRecord[] = []
   let next: number | undefined
@@ -116,7 +138,7 @@ export function recordsFrom(
     if (checkCrcs && crc32c(bytes.subarray(at + ATTRIBUTES_AT, at + length)) !== crcAt(bytes, at)) {
       throw new BadBatchError(`a batch at or after offset ${offset} has a wrong CRC`)
     }
-    if (!isControlAt(bytes, at)) {
+    if (filter?.isAborted(bytes, at) !== true && !isControlAt(bytes, at)) {
       for (const record of recordsOf(bytes, at, undefined, partsMax)) {
         if (record.offset >= offset) records.push(record)
       }

@@ -2,15 +2,29 @@
 // committed offsets, how far it came: at least once, since it commits after the records were handed out and the next
 // `poll` was called.
 
-import { ClientError, isTransient } from './client-error.ts'
+import { sleepBy } from './client-env.ts'
+import { ClientError, isTransient, KafkaError } from './client-error.ts'
 import type { Cluster } from './cluster.ts'
 import type { ConsumerOptions } from './consumer-options.ts'
 import { Consumer, type ConsumedRecord } from './consumer.ts'
 import { GroupMember, type GroupMemberOptions } from './group-member.ts'
-import { commitOffsets, fetchCommitted, type CommittedOffset } from './group-offsets.ts'
+import {
+  commitOffsets,
+  fetchCommitted,
+  type CommittedOffset,
+  type OffsetCommitter,
+} from './group-offsets.ts'
+import { HeartbeatMember } from './heartbeat-member.ts'
+import type { Membership } from './membership.ts'
 import { keyOf, type TopicPartition } from './partition-offsets.ts'
 
 export interface GroupConsumerOptions extends GroupMemberOptions {
+  /** group.protocol. Under `consumer` (KIP-848) the coordinator sets the session timeout and the heartbeat interval. */
+  readonly protocol: 'classic' | 'consumer'
+  /** Under `consumer`: also subscribe to the topics that match this RE2 pattern. */
+  readonly pattern?: string
+  /** Under `consumer`: `uniform` or `range`. */
+  readonly assignor?: string
   /** Where to start in a partition without a committed offset, or with one that the log does not have any more. */
   readonly startAt: 'beginning' | 'end'
   /** How often `poll` commits what earlier polls handed out; undefined: only `commit` and `close` do. */
@@ -21,6 +35,7 @@ export interface GroupConsumerOptions extends GroupMemberOptions {
 }
 
 export const GROUP_CONSUMER_DEFAULTS: Omit<GroupConsumerOptions, 'groupId' | 'topics'> = {
+  protocol: 'classic',
   sessionTimeoutMs: 45_000,
   rebalanceTimeoutMs: 60_000,
   heartbeatMs: 3000,
@@ -29,11 +44,19 @@ export const GROUP_CONSUMER_DEFAULTS: Omit<GroupConsumerOptions, 'groupId' | 'to
   metadataMs: 30_000,
 }
 
+/** The pause before offsets are fetched or committed again. */
+const RETRY_MS = 100
+const STALE_EPOCH_TRIES = 5
+
 export class GroupConsumer {
   readonly #cluster: Cluster
   readonly #options: GroupConsumerOptions
   readonly #consumer: Consumer
-  readonly #member: GroupMember
+  readonly #member: Membership
+  /** The partitions that the member owns, with the ids of their topics where the protocol has them. */
+  #owned = new Map<string, TopicPartition & { readonly topicId?: string }>()
+  /** Owned partitions whose committed offsets are still to be fetched. */
+  #unpositioned: readonly TopicPartition[] = []
   /** As last committed or fetched, so that nothing is committed twice. */
   readonly #committed = new Map<string, number>()
   #nextCommitMs = 0
@@ -52,22 +75,31 @@ export class GroupConsumer {
       onOutOfRange: this.#options.startAt,
       ...this.#options.consumer,
     })
-    this.#member = new GroupMember(cluster, this.#options, () => this.#consumer.wakeUp())
+    const wakeUp = (): void => this.#consumer.wakeUp()
+    this.#member =
+      this.#options.protocol === 'classic'
+        ? new GroupMember(cluster, this.#options, wakeUp)
+        : new HeartbeatMember(cluster, { ...this.#options, kind: 'consumer' }, wakeUp)
   }
 
-  /** Empty while the group rebalances. */
+  /** The partitions that it reads. Empty while a classic group rebalances, and after the member was fenced. */
   get assignment(): TopicPartition[] {
-    return this.#member.isStable ? this.#consumer.assignment : []
+    return this.#member.isStable || this.#member.keepsPartitions ? this.#consumer.assignment : []
   }
 
-  /** False while the group shares its partitions out anew. */
+  /** False during a rebalance, until the committed offsets of the new partitions are known. */
   get isStable(): boolean {
-    return this.#member.isStable
+    return this.#member.isStable && this.#unpositioned.length === 0
   }
 
-  /** Another one each time that partitions were shared out. */
+  /** The generation, or the member epoch. */
   get generation(): number {
     return this.#member.committer.generationId
+  }
+
+  /** For `TransactionalProducer.sendOffsets`. */
+  get committer(): OffsetCommitter {
+    return this.#member.committer
   }
 
   get memberId(): string {
@@ -93,7 +125,20 @@ export class GroupConsumer {
     }
     if (this.#member.isStable && nowMs >= this.#nextLookMs) await this.#look()
     if (!this.#member.isStable) await this.#join()
-    return this.#consumer.poll(waitMs)
+    if (this.#unpositioned.length > 0) await this.#position()
+    const isWaiting = this.#unpositioned.length > 0
+    return this.#consumer.poll(isWaiting ? Math.min(waitMs, RETRY_MS) : waitMs)
+  }
+
+  /** The positions after what `poll` has returned, for `TransactionalProducer.sendOffsets`. */
+  consumed(): CommittedOffset[] {
+    return this.#consumer.consumed()
+  }
+
+  /** After an aborted transaction: the next `poll` resumes every partition at its committed offset. */
+  rewind(): void {
+    this.#consumer.assign([])
+    this.#unpositioned = [...this.#owned.values()]
   }
 
   /** What `commit` would write now. */
@@ -113,18 +158,18 @@ export class GroupConsumer {
     )
     if (changed.length === 0) return
     const { groupId } = this.#options
-    const timeoutMs = this.#cluster.requestTimeoutMs
-    try {
-      await commitOffsets(
-        this.#member.coordinator,
-        groupId,
-        changed,
-        this.#member.committer,
-        timeoutMs,
-      )
-    } catch (error) {
-      this.#member.noteError(error)
-      throw error
+    const { requestTimeoutMs, env } = this.#cluster
+    for (let tries = 1; ; tries++) {
+      try {
+        const { coordinator, committer } = this.#member
+        await commitOffsets(coordinator, groupId, changed, committer, requestTimeoutMs)
+        break
+      } catch (error) {
+        this.#member.noteError(error)
+        // The response to a heartbeat, with the new epoch, is on its way.
+        if (!isStaleEpoch(error) || tries === STALE_EPOCH_TRIES) throw error
+        await sleepBy(env.timers, RETRY_MS)
+      }
     }
     for (const position of changed) this.#committed.set(keyOf(position), position.offset)
   }
@@ -160,19 +205,21 @@ export class GroupConsumer {
     try {
       await this.commit(positions)
     } catch (error) {
-      if (!isTransient(error) && this.#member.isStable) throw error
+      if (!isTransient(error) && !isStaleEpoch(error) && this.#member.isStable) throw error
     }
   }
 
-  /** Any member may see it first; joining again makes the whole group share out anew. */
+  /** In a classic group the members watch for new partitions; the first to see one starts a rebalance. */
   async #look(): Promise<void> {
+    const member = this.#member
+    if (!(member instanceof GroupMember)) return
     this.#lookLater()
     try {
       await this.#cluster.refresh(this.#options.topics)
     } catch (error) {
       if (!isTransient(error)) throw error
     }
-    if (this.#partitions !== this.#counts()) this.#member.rejoin()
+    if (this.#partitions !== this.#counts()) member.rejoin()
   }
 
   #lookLater(): void {
@@ -186,20 +233,50 @@ export class GroupConsumer {
   }
 
   async #join(): Promise<void> {
-    this.#consumer.assign([])
+    if (!this.#member.keepsPartitions) this.#own([])
     await this.#look()
     this.#partitions = this.#counts()
-    const assigned = await this.#member.join()
+    this.#own(await this.#member.join())
+  }
+
+  /** A partition that stays keeps its position and its fetches. */
+  #own(partitions: Awaited<ReturnType<Membership['join']>>): void {
+    const before = this.#owned
+    this.#owned = new Map(partitions.map((one) => [keyOf(one), one]))
+    const stays = (partition: TopicPartition): boolean => {
+      const now = this.#owned.get(keyOf(partition))
+      return now !== undefined && now.topicId === before.get(keyOf(partition))?.topicId
+    }
+    this.#consumer.remove(this.#consumer.assignment.filter((one) => !stays(one)))
+    const kept = new Set(this.#consumer.assignment.map(keyOf))
+    this.#unpositioned = partitions.filter((one) => !kept.has(keyOf(one)))
+  }
+
+  /** Leaves `#unpositioned` as it is while an open transaction has offsets for one of them. */
+  async #position(): Promise<void> {
     const { groupId, startAt } = this.#options
+    const partitions = this.#unpositioned
+    const { coordinator } = this.#member
     const timeoutMs = this.#cluster.requestTimeoutMs
-    const committed = await fetchCommitted(this.#member.coordinator, groupId, assigned, timeoutMs)
-    this.#committed.clear()
+    let committed: readonly CommittedOffset[]
+    try {
+      committed = await fetchCommitted(coordinator, groupId, partitions, timeoutMs, true)
+    } catch (error) {
+      if (error instanceof KafkaError && error.error === 'UNSTABLE_OFFSET_COMMIT') return
+      throw error
+    }
+    this.#unpositioned = []
+    for (const partition of partitions) this.#committed.delete(keyOf(partition))
     for (const offset of committed) this.#committed.set(keyOf(offset), offset.offset)
-    this.#consumer.assign(
-      assigned.map((partition) => {
-        const offset = this.#committed.get(keyOf(partition))
-        return { ...partition, from: offset === undefined ? startAt : { offset } }
+    this.#consumer.add(
+      partitions.map(({ topic, partition }) => {
+        const offset = this.#committed.get(keyOf({ topic, partition }))
+        return { topic, partition, from: offset === undefined ? startAt : { offset } }
       }),
     )
   }
+}
+
+function isStaleEpoch(error: unknown): boolean {
+  return error instanceof KafkaError && error.error === 'STALE_MEMBER_EPOCH'
 }

@@ -8,6 +8,8 @@ import type { BrokerConnection } from './connection.ts'
 
 export interface ListedGroup {
   readonly groupId: string
+  /** `classic`, `consumer` or `share`. */
+  readonly type: string
   readonly protocolType: string
   /** Empty where the broker is too old to tell. */
   readonly state: string
@@ -21,6 +23,8 @@ export interface GroupsOfNode {
   readonly partitions: number
 }
 
+type Coverage = Pick<GroupsOfNode, 'led' | 'partitions'>
+
 const OFFSETS_TOPIC = '__consumer_offsets'
 
 /** Throws KafkaError while the node can't tell: it has just taken over, or lost its majority. */
@@ -28,26 +32,40 @@ export async function groupsOfNode(
   connection: BrokerConnection,
   nodeId: number,
 ): Promise<GroupsOfNode> {
-  const before = await epochsLed(connection, nodeId)
-  const { errorCode, groups } = await connection.request(listGroups, () => ({}))
-  throwIfError(errorCode, `groups of node ${nodeId}`)
-  const after = await epochsLed(connection, nodeId)
-  const led = [...after.epochs].filter(
-    ([partition, epoch]) => before.epochs.get(partition) === epoch,
-  )
+  const { value, ...coverage } = await whileLeading(connection, nodeId, OFFSETS_TOPIC, async () => {
+    const { errorCode, groups } = await connection.request(listGroups, () => ({}))
+    throwIfError(errorCode, `groups of node ${nodeId}`)
+    return groups
+  })
   return {
-    groups: groups.map(({ groupId, protocolType, groupState }) => ({
+    groups: value.map(({ groupId, protocolType, groupState, groupType }) => ({
       groupId,
+      type: groupType.toLowerCase() || 'classic',
       protocolType,
       state: groupState,
     })),
-    led: new Set(led.map(([partition]) => partition)),
-    partitions: after.partitions,
+    ...coverage,
   }
 }
 
-/** Whether every partition of the committed offsets is on one of the lists. */
-export function isComplete(lists: readonly GroupsOfNode[]): boolean {
+/** What `ask` returns, and the partitions of a coordinator's topic that the node led all the while. */
+export async function whileLeading<T>(
+  connection: BrokerConnection,
+  nodeId: number,
+  topic: string,
+  ask: () => Promise<T>,
+): Promise<Coverage & { readonly value: T }> {
+  const before = await epochsLed(connection, nodeId, topic)
+  const value = await ask()
+  const after = await epochsLed(connection, nodeId, topic)
+  const led = [...after.epochs].filter(
+    ([partition, epoch]) => before.epochs.get(partition) === epoch,
+  )
+  return { value, led: new Set(led.map(([partition]) => partition)), partitions: after.partitions }
+}
+
+/** Whether every partition of the coordinator's topic is on one of the lists. */
+export function isComplete<List extends Coverage>(lists: readonly List[]): boolean {
   const led = new Set(lists.flatMap((list) => [...list.led]))
   return led.size >= Math.max(0, ...lists.map(({ partitions }) => partitions))
 }
@@ -55,9 +73,10 @@ export function isComplete(lists: readonly GroupsOfNode[]): boolean {
 async function epochsLed(
   connection: BrokerConnection,
   nodeId: number,
+  topic: string,
 ): Promise<{ readonly epochs: ReadonlyMap<number, number>; readonly partitions: number }> {
   const { topics } = await connection.request(metadata, () => ({
-    topics: [{ name: OFFSETS_TOPIC }],
+    topics: [{ name: topic }],
     allowAutoTopicCreation: false,
   }))
   const partitions = topics[0]?.partitions ?? []

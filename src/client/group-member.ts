@@ -16,6 +16,7 @@ import { isTransient, KafkaError, throwIfError } from './client-error.ts'
 import type { Cluster, RequestLane } from './cluster.ts'
 import { Coordinator } from './coordinator.ts'
 import type { OffsetCommitter } from './group-offsets.ts'
+import type { Membership } from './membership.ts'
 import type { TopicPartition } from './partition-offsets.ts'
 import { assignRanges } from './range-assignor.ts'
 
@@ -38,7 +39,9 @@ const JOIN_GRACE_MS = 5000
 
 type Joined = ResponseOf<typeof joinGroup>
 
-export class GroupMember {
+export class GroupMember implements Membership {
+  /** The `range` assignor is eager: a rebalance revokes every partition. */
+  readonly keepsPartitions = false
   readonly coordinator: Coordinator
   readonly #cluster: Cluster
   readonly #options: GroupMemberOptions

@@ -17,6 +17,7 @@ export interface FetchedOffset extends CommittedOffset {
 const VERSION_MAX = 9
 /** Since it, several groups are asked for at once. */
 const FETCH_BATCHED_SINCE = 8
+const REQUIRE_STABLE_SINCE = 7
 
 /** Who commits: a member of a generation, or nobody in particular for a group without members. */
 export interface OffsetCommitter {
@@ -27,12 +28,16 @@ export interface OffsetCommitter {
 
 export const NO_MEMBER: OffsetCommitter = { generationId: -1, memberId: '', groupInstanceId: null }
 
-/** `partitions` null: all that the group has committed. Those without a committed offset are left out. */
+/**
+ * `partitions` null: all that the group has committed. Those without a committed offset are left out. With `requireStable` it
+ * throws UNSTABLE_OFFSET_COMMIT at once while an open transaction has offsets for one of them (KIP-447).
+ */
 export function fetchCommitted(
   coordinator: Coordinator,
   groupId: string,
   partitions: readonly TopicPartition[] | null,
   timeoutMs: number,
+  requireStable = false,
 ): Promise<FetchedOffset[]> {
   const topics =
     partitions === null
@@ -41,11 +46,15 @@ export function fetchCommitted(
           name,
           partitionIndexes: list.map(({ partition }) => partition),
         }))
-  return coordinator.call({ timeoutMs }, async (connection) => {
+  return coordinator.call({ timeoutMs, final: 'UNSTABLE_OFFSET_COMMIT' }, async (connection) => {
     const answer = await connection.request(
       offsetFetch,
-      (version) =>
-        version < FETCH_BATCHED_SINCE ? { groupId, topics } : { groups: [{ groupId, topics }] },
+      (version) => ({
+        ...(version < FETCH_BATCHED_SINCE
+          ? { groupId, topics }
+          : { groups: [{ groupId, topics }] }),
+        requireStable: requireStable && version >= REQUIRE_STABLE_SINCE,
+      }),
       { versionMax: VERSION_MAX },
     )
     const group = answer.groups[0] ?? answer

@@ -5,6 +5,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { listOffsets } from '../protocol/messages/list-offsets.ts'
 import { KafkaError } from './client-error.ts'
 import type { Cluster, NodeInfo } from './cluster.ts'
+import { type Isolation, ISOLATION_CODES } from './consumer-options.ts'
 import { retrying } from './retrying.ts'
 
 export interface TopicPartition {
@@ -38,7 +39,8 @@ type OffsetPlace = 'beginning' | 'local' | 'end' | { readonly timestampMs: numbe
 type Wanted = TopicPartition & { readonly timestamp: number }
 
 /**
- * The offsets in the order asked; transient failures are tried again within `timeoutMs`. Throws KafkaError, RequestError.
+ * The offsets in the order asked; transient failures are tried again within `timeoutMs`. Under `read_committed` the end is the last
+ * stable offset. Throws KafkaError, RequestError.
  */
 export async function findOffsets(
   cluster: Cluster,
@@ -46,6 +48,7 @@ export async function findOffsets(
     readonly at: OffsetPlace
   })[],
   timeoutMs = cluster.requestTimeoutMs,
+  isolation: Isolation = 'read_uncommitted',
 ): Promise<FoundOffset[]> {
   const found = new Map<string, FoundOffset>()
   await retrying(cluster, { timeoutMs }, async () => {
@@ -54,7 +57,8 @@ export async function findOffsets(
       .map(({ topic, partition, at }) => ({ topic, partition, timestamp: timestampOf(at) }))
     const groups = await byLeader(cluster, missing)
     for (const [node, wanted] of groups) {
-      for (const offset of await ask(cluster, node, wanted)) found.set(keyOf(offset), offset)
+      for (const offset of await ask(cluster, node, wanted, isolation))
+        found.set(keyOf(offset), offset)
     }
   })
   return partitions.map((wanted) => {
@@ -100,8 +104,9 @@ async function ask(
   cluster: Cluster,
   node: NodeInfo,
   wanted: readonly Wanted[],
+  isolation: Isolation,
 ): Promise<FoundOffset[]> {
-  const answers = await askOffsets(cluster, node, wanted)
+  const answers = await askOffsets(cluster, node, wanted, isolation)
   for (const { topic, partition, errorCode } of answers) {
     if (errorCode === 0) continue
     await cluster.refresh([topic])
@@ -115,11 +120,12 @@ export async function askOffsets(
   cluster: Cluster,
   node: NetAddress,
   wanted: readonly (TopicPartition & { readonly timestamp: number })[],
+  isolation: Isolation = 'read_uncommitted',
 ): Promise<(FoundOffset & { readonly errorCode: number })[]> {
   const connection = await cluster.connectionTo(node)
   const answer = await connection.request(listOffsets, () => ({
     replicaId: -1,
-    isolationLevel: 0,
+    isolationLevel: ISOLATION_CODES[isolation],
     topics: byTopic(wanted).map(([name, partitions]) => ({
       name,
       partitions: partitions.map(({ partition, timestamp }) => ({

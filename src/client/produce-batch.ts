@@ -104,7 +104,7 @@ export class ProduceBatch {
   }
 
   /** Closes the batch and compresses it. Idempotent. */
-  seal(options: Pick<BatchOptions, 'codec' | 'level'>): void {
+  seal(options: Pick<BatchOptions, 'codec' | 'level' | 'transactional'>): void {
     if (this.#builder === undefined) return
     this.#bytes = this.#builder.build(options)
     this.#builder = undefined

@@ -112,9 +112,11 @@ export class ProduceQueue {
   }
 
   /** The batch is too large for the topic: its records go again, in its place, in smaller ones. */
-  split(batch: ProduceBatch): void {
+  split(batch: ProduceBatch): ProduceBatch[] {
     this.batchBytesMax = Math.min(this.batchBytesMax, batch.bytes / 2)
-    for (const part of batch.split()) this.requeue(part, 0)
+    const parts = batch.split()
+    for (const part of parts) this.requeue(part, 0)
+    return parts
   }
 
   /** Whether an earlier batch of the partition is not settled yet. */

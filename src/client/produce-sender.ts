@@ -10,12 +10,12 @@ import { isTransient, RequestError } from './client-error.ts'
 import { watchLeaders } from './leader-watch.ts'
 import type { ProduceBatch } from './produce-batch.ts'
 import { verdictOf, type SendVerdict } from './produce-verdict.ts'
-import type { ProducerOptions } from './producer-options.ts'
+import type { ProducerOptions, TransactionBinding } from './producer-options.ts'
 
 export type SendOutcome =
   | { readonly kind: 'written'; readonly baseOffset: number; readonly logAppendTimeMs: number }
   | (SendVerdict & { readonly kind: 'retry' } & { readonly message: string })
-  | { readonly kind: 'sequence'; readonly message: string }
+  | { readonly kind: 'sequence'; readonly message: string; readonly error: ErrorName }
   | {
       readonly kind: 'fail'
       readonly uncertain: boolean
@@ -36,9 +36,11 @@ const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024
 export class ProduceSender {
   readonly #cluster: Cluster
   readonly #options: ProducerOptions
+  readonly #transaction: TransactionBinding | undefined
   #inFlightBytes = 0
 
-  constructor(cluster: Cluster, options: ProducerOptions) {
+  constructor(cluster: Cluster, options: ProducerOptions, transaction?: TransactionBinding) {
+    this.#transaction = transaction
     this.#cluster = cluster
     this.#options = options
   }
@@ -121,12 +123,16 @@ export class ProduceSender {
     const connection = await this.#cluster.connectionTo(node)
     const ids = this.#topicIds(batches)
     const body = (): Parameters<typeof produce.request.encode>[0] => ({
+      transactionalId: this.#transaction?.transactionalId ?? null,
       acks: this.#options.acks === 'all' ? -1 : this.#options.acks,
       timeoutMs: this.#options.requestTimeoutMs,
       topicData: topicData(batches, ids),
     })
     const limits = {
-      versionMax: [...ids.values()].includes(ZERO_UUID) ? TOPIC_IDS_SINCE - 1 : TOPIC_IDS_SINCE,
+      versionMax: Math.min(
+        [...ids.values()].includes(ZERO_UUID) ? TOPIC_IDS_SINCE - 1 : TOPIC_IDS_SINCE,
+        this.#transaction?.produceVersionMax ?? Infinity,
+      ),
       timeoutMs: this.#options.requestTimeoutMs + ANSWER_GRACE_MS,
     }
     if (this.#options.acks === 0) {
@@ -230,7 +236,7 @@ function outcomeOf(batch: ProduceBatch, answer: PartitionAnswer | undefined): Se
     case 'retry':
       return { ...verdict, message }
     case 'sequence':
-      return { kind: 'sequence', message }
+      return { kind: 'sequence', message, error }
     case 'fail':
       return { kind: 'fail', uncertain: verdict.uncertain, message, error }
   }

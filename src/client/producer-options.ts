@@ -1,6 +1,8 @@
 // A producer's settings. The names are Kafka's, with units; so are the defaults where nothing else is said.
 
 import type { Codec } from '../records/codecs.ts'
+import type { TopicPartition } from './partition-offsets.ts'
+import type { ProduceError, ProducerIdentity } from './produce-batch.ts'
 
 export interface ProducerOptions {
   readonly acks: 'all' | 1 | 0
@@ -25,6 +27,16 @@ export interface ProducerOptions {
   readonly requestBytes: number
   /** Ask the brokers to create topics that are missing. */
   readonly autoCreateTopics: boolean
+}
+
+/** Makes a producer write the records of a transactional producer, which owns the producer id and epoch. */
+export interface TransactionBinding {
+  readonly transactionalId: string
+  readonly produceVersionMax: number
+  /** Undefined while batches for the partition must wait; call the producer's `resume` when that changes. */
+  identityFor(partition: TopicPartition): ProducerIdentity | undefined
+  /** A record has failed. Called before its promise is rejected, and before `flush` resolves. */
+  failed(error: ProduceError): void
 }
 
 export const PRODUCER_DEFAULTS: ProducerOptions = {

@@ -5,13 +5,19 @@
 // came, metadata or a producer id arrived, a time has passed.
 
 import type { Timer } from '../env/env.ts'
+import type { ErrorName } from '../protocol/error-codes.ts'
+import { sequencePlus } from '../records/batch-header.ts'
 import type { Cluster } from './cluster.ts'
 import { ProduceBatch, ProduceError, type Produced } from './produce-batch.ts'
 import { ProduceQueue } from './produce-queue.ts'
 import { ProduceSender, type SendOutcome } from './produce-sender.ts'
 import { ProducerBuffer } from './producer-buffer.ts'
 import { IdentitySource } from './producer-identity.ts'
-import { PRODUCER_DEFAULTS, type ProducerOptions } from './producer-options.ts'
+import {
+  PRODUCER_DEFAULTS,
+  type ProducerOptions,
+  type TransactionBinding,
+} from './producer-options.ts'
 import { ProducerPlacement, type Pending, type ProducerRecord } from './producer-placement.ts'
 
 /** Bytes that a record takes beyond key, value and headers; an estimate for the buffer's bound. */
@@ -24,6 +30,7 @@ export class Producer {
   readonly #placement: ProducerPlacement
   readonly #identity: IdentitySource
   readonly #sender: ProduceSender
+  readonly #transaction: TransactionBinding | undefined
   readonly #queues = new Map<string, ProduceQueue>()
   #nextOrdinal = 0
   #wake: Timer | undefined
@@ -31,7 +38,11 @@ export class Producer {
   #flushing = 0
   #closed = false
 
-  constructor(cluster: Cluster, options: Partial<ProducerOptions> = {}) {
+  constructor(
+    cluster: Cluster,
+    options: Partial<ProducerOptions> = {},
+    transaction?: TransactionBinding,
+  ) {
     const given = { ...PRODUCER_DEFAULTS, ...options }
     this.#options = { ...given, idempotent: given.idempotent && given.acks === 'all' }
     this.#cluster = cluster
@@ -44,7 +55,8 @@ export class Producer {
       changed: () => this.#pump(),
       refused: (error) => this.#failAll(error),
     })
-    this.#sender = new ProduceSender(cluster, this.#options)
+    this.#sender = new ProduceSender(cluster, this.#options, transaction)
+    this.#transaction = transaction
   }
 
   /** Bytes of records not yet settled. */
@@ -57,7 +69,11 @@ export class Producer {
    * it may be in the log. Beyond `bufferBytes` it rejects at once, as refused: wait with `whenRoom`.
    */
   send(record: ProducerRecord): Promise<Produced> {
-    return new Promise((resolve, reject) => {
+    return new Promise((resolve, rejectPromise) => {
+      const reject = (error: ProduceError): void => {
+        this.#transaction?.failed(error)
+        rejectPromise(error)
+      }
       if (this.#closed) {
         reject(new ProduceError('refused', 'the producer is closed'))
         return
@@ -98,6 +114,11 @@ export class Producer {
     this.#pump()
     await this.#buffer.whenEmpty()
     this.#flushing--
+  }
+
+  /** Looks again for batches that can be sent. */
+  resume(): void {
+    this.#pump()
   }
 
   /** Flushes, then takes no more records. */
@@ -218,15 +239,23 @@ export class Producer {
       return undefined
     }
     if (!this.#sender.hasRoom(batch)) return undefined
-    batch.seal(this.#options)
+    this.#seal(batch)
     if (this.#options.idempotent) {
-      const identity = this.#identity.current()
+      const identity =
+        this.#transaction === undefined
+          ? this.#identity.current()
+          : this.#transaction.identityFor(queue)
       if (identity === undefined) return undefined
       if (!queue.isStamped(batch, identity) && !queue.stamp(batch, identity)) return undefined
     }
     queue.depart(batch)
     this.#sender.reserve(batch)
     return batch
+  }
+
+  #seal(batch: ProduceBatch): void {
+    const isTransactional = this.#transaction !== undefined
+    batch.seal(isTransactional ? { ...this.#options, transactional: true } : this.#options)
   }
 
   #settle(batch: ProduceBatch, outcome: SendOutcome): void {
@@ -244,7 +273,7 @@ export class Producer {
         if (outcome.refreshLeader) this.#placement.refresh(batch.topic)
         break
       case 'sequence':
-        this.#settleSequence(queue, batch, outcome.message)
+        this.#settleSequence(queue, batch, outcome.message, outcome.error)
         break
       case 'fail':
         // A batch given up leaves a hole in its sequence: what follows needs a new producer id.
@@ -252,27 +281,44 @@ export class Producer {
         queue.remove(batch)
         this.#identity.renounce(batch.identity)
         if (outcome.error === 'MESSAGE_TOO_LARGE' && batch.count > 1 && !batch.uncertain)
-          queue.split(batch)
+          this.#split(queue, batch)
         else batch.fail(outcome.message, outcome.error)
         break
     }
     this.#pumpLater()
   }
 
+  /** A transaction can't change its producer id, so there the parts take over the sequence numbers of the whole. */
+  #split(queue: ProduceQueue, batch: ProduceBatch): void {
+    const parts = queue.split(batch)
+    if (this.#transaction === undefined || batch.identity === undefined) return
+    let sequence = batch.baseSequence
+    for (const part of parts) {
+      this.#seal(part)
+      part.stamp(batch.identity, sequence)
+      sequence = sequencePlus(sequence, part.count)
+    }
+  }
+
   /**
    * The broker refused the sequence. With an earlier batch still to be settled that is expected: the sequence will be
    * right. Else it stands for nothing any more: the batch gets a new one, unless it may have been written under this
-   * one.
+   * one. In a transaction it fails.
    */
-  #settleSequence(queue: ProduceQueue, batch: ProduceBatch, message: string): void {
+  #settleSequence(
+    queue: ProduceQueue,
+    batch: ProduceBatch,
+    message: string,
+    error: ErrorName,
+  ): void {
     if (queue.hasEarlier(batch)) {
       this.#retry(queue, batch)
       return
     }
     this.#identity.renounce(batch.identity)
-    if (batch.uncertain) {
+    if (batch.uncertain || this.#transaction !== undefined) {
       queue.remove(batch)
-      batch.fail(message, 'OUT_OF_ORDER_SEQUENCE_NUMBER')
+      batch.fail(message, this.#transaction === undefined ? 'OUT_OF_ORDER_SEQUENCE_NUMBER' : error)
     } else {
       this.#retry(queue, batch)
     }

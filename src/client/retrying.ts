@@ -11,6 +11,10 @@ export interface RetryLimits {
   readonly repeatable?: boolean
   /** An error that is no passing one here, though it may be elsewhere. */
   readonly final?: ErrorName
+  /** The pause after the first failure; each further one is twice as long. Default: 50 ms. */
+  readonly firstBackoffMs?: number
+  /** Asked after each pause; true ends the retries with the last failure. */
+  readonly isCancelled?: () => boolean
 }
 
 /** Calls `attempt` until it succeeds, fails for good, or the time is over; then throws the last failure. */
@@ -21,7 +25,7 @@ export async function retrying<T>(
 ): Promise<T> {
   const { env } = cluster
   const deadlineMs = env.clock.monotonicMs() + limits.timeoutMs
-  const backoff = new Backoff(env, { firstMs: 50, maxMs: 1000 })
+  const backoff = new Backoff(env, { firstMs: limits.firstBackoffMs ?? 50, maxMs: 1000 })
   for (;;) {
     try {
       return await attempt()
@@ -31,6 +35,7 @@ export async function retrying<T>(
       if (done || final || !isTransient(error)) throw error
       if (env.clock.monotonicMs() >= deadlineMs) throw error
       await backoff.wait()
+      if (limits.isCancelled?.() === true) throw error
     }
   }
 }

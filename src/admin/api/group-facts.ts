@@ -1,13 +1,13 @@
 // What coordinators tell of many groups at once: one request per node and question, however many groups there are.
 
-import { describedOf, type DescribedGroup } from '../../client/admin-groups.ts'
+import { KafkaError } from '../../client/client-error.ts'
 import type { BrokerConnection } from '../../client/connection.ts'
+import { type DescribedGroup, describeGroupsAt } from '../../client/group-descriptions.ts'
 import { groupsOfNode, isComplete } from '../../client/group-list.ts'
 import { keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
 import { Turns } from '../../env/turns.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ResponseOf } from '../../protocol/message.ts'
-import { describeGroups } from '../../protocol/messages/describe-groups.ts'
 import { offsetFetch } from '../../protocol/messages/offset-fetch.ts'
 import { OFFSETS_TOPIC } from '../../controller/metadata-image.ts'
 import type { Here } from './here.ts'
@@ -166,11 +166,9 @@ async function describe(
 ): Promise<void> {
   for (let at = 0; at < ids.length; at += GROUPS_PER_REQUEST) {
     const some = ids.slice(at, at + GROUPS_PER_REQUEST)
-    const answer = await connection.request(describeGroups, () => ({ groups: some }))
-    for (const group of answer.groups) {
-      const { groupId, errorCode } = group
-      if (errorCode === ErrorCode.NONE) found.set(groupId, describedOf(group))
-      else if (errorCode === NOT_FOUND) found.set(groupId, undefined)
+    for (const [groupId, group] of await describeGroupsAt(connection, some)) {
+      if (!(group instanceof KafkaError)) found.set(groupId, group)
+      else if (group.code === NOT_FOUND) found.set(groupId, undefined)
     }
   }
 }

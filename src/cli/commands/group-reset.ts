@@ -2,12 +2,8 @@
 // until it is told to do it.
 
 import { Command } from 'commander'
-import {
-  byPlace,
-  describeGroup,
-  type DescribedGroup,
-  existingOf,
-} from '../../client/admin-groups.ts'
+import { byPlace, describeGroup, existingOf } from '../../client/admin-groups.ts'
+import type { DescribedGroup } from '../../client/group-descriptions.ts'
 import { describeTopics } from '../../client/admin-topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'

@@ -6,9 +6,9 @@ import {
   describeGroup,
   groupProgress,
   listAllGroups,
-  type DescribedGroup,
   type GroupProgress,
 } from '../../client/admin-groups.ts'
+import type { DescribedGroup } from '../../client/group-descriptions.ts'
 import { keyOf } from '../../client/partition-offsets.ts'
 import { type AccessOptions, withAccess, withCluster } from '../cluster-access.ts'
 import { KafkaError } from '../../client/client-error.ts'

@@ -1,6 +1,7 @@
 // Consumer groups as their coordinators tell of them, and setting their offsets.
 
-import { deleteGroup, describeGroup, type DescribedGroup } from '../../../client/admin-groups.ts'
+import { deleteGroup, describeGroup } from '../../../client/admin-groups.ts'
+import type { DescribedGroup } from '../../../client/group-descriptions.ts'
 import { KafkaError } from '../../../client/client-error.ts'
 import { Coordinator } from '../../../client/coordinator.ts'
 import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../../client/group-offsets.ts'

@@ -1,0 +1,77 @@
+// The acknowledgements that a share consumer sends for one partition in one request, and their outcome.
+
+import { ErrorCode, errorMessage, errorName, type ErrorName } from '../../protocol/error-codes.ts'
+import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
+import type { OwnedPartition } from '../heartbeat-member.ts'
+
+export type AcknowledgeOutcome =
+  /** The broker has applied it, durably except for a renewal. */
+  | { readonly kind: 'confirmed' }
+  /** `refused`: it had no effect, usually because the lock had expired. `unknown`: it may have been applied. */
+  | { readonly kind: 'refused' | 'unknown'; readonly message: string; readonly error?: ErrorName }
+
+interface OffsetRange {
+  readonly firstOffset: number
+  readonly lastOffset: number
+}
+
+/** The broker checks these before it changes anything. Any other error may follow a write whose result is not known. */
+const REFUSALS: readonly number[] = [
+  ErrorCode.INVALID_RECORD_STATE,
+  ErrorCode.INVALID_REQUEST,
+  ErrorCode.SHARE_SESSION_NOT_FOUND,
+  ErrorCode.INVALID_SHARE_SESSION_EPOCH,
+  ErrorCode.GROUP_AUTHORIZATION_FAILED,
+  ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+]
+
+export function acknowledgeOutcomeOf(code: number, detail: string | null): AcknowledgeOutcome {
+  if (code === ErrorCode.NONE) return { kind: 'confirmed' }
+  const kind = REFUSALS.includes(code) ? 'refused' : 'unknown'
+  return { kind, error: errorName(code), message: detail ?? errorMessage(code) }
+}
+
+/** The broker applies all of them or none. */
+export class PendingAcknowledgements {
+  readonly partition: OwnedPartition
+  /** By first offset. */
+  readonly #ranges = new Map<number, OffsetRange & { readonly type: AcknowledgeType }>()
+  readonly #outcome = Promise.withResolvers<AcknowledgeOutcome>()
+
+  constructor(partition: OwnedPartition) {
+    this.partition = partition
+  }
+
+  get hasRenewal(): boolean {
+    return [...this.#ranges.values()].some(({ type }) => type === AcknowledgeType.RENEW)
+  }
+
+  /** Replaces a renewal of the same offset. Undefined if the offset already has another acknowledgement. */
+  add(range: OffsetRange, type: AcknowledgeType): Promise<AcknowledgeOutcome> | undefined {
+    const earlier = this.#ranges.get(range.firstOffset)?.type ?? type
+    if (earlier !== type && earlier !== AcknowledgeType.RENEW) return undefined
+    this.#ranges.set(range.firstOffset, { ...range, type })
+    return this.#outcome.promise
+  }
+
+  settle(outcome: AcknowledgeOutcome): void {
+    this.#outcome.resolve(outcome)
+  }
+
+  /** Ascending and without overlaps, as brokers demand; neighbours of one type are merged. */
+  batches(): { firstOffset: number; lastOffset: number; acknowledgeTypes: number[] }[] {
+    const batches: { firstOffset: number; lastOffset: number; acknowledgeTypes: number[] }[] = []
+    const ranges = [...this.#ranges.values()].toSorted((a, b) => a.firstOffset - b.firstOffset)
+    for (const { lastOffset, type, ...range } of ranges) {
+      const previous = batches.at(-1)
+      const firstOffset = Math.max(range.firstOffset, (previous?.lastOffset ?? -1) + 1)
+      if (firstOffset > lastOffset) continue
+      if (previous?.lastOffset === firstOffset - 1 && previous.acknowledgeTypes[0] === type) {
+        previous.lastOffset = lastOffset
+      } else {
+        batches.push({ firstOffset, lastOffset, acknowledgeTypes: [type] })
+      }
+    }
+    return batches
+  }
+}

@@ -1,0 +1,36 @@
+// Picks the records that a ShareFetch acquired out of its batches, which arrive whole.
+
+import type { LogRecord } from '../../records/read.ts'
+import { recordsFrom } from '../fetch-request.ts'
+
+export interface AcquiredSpan {
+  readonly firstOffset: number
+  readonly lastOffset: number
+  readonly deliveryCount: number
+}
+
+export interface PickedRecords {
+  readonly records: readonly (LogRecord & { readonly deliveryCount: number })[]
+  /** Acquired offsets without a record, such as markers and compacted records. They must be acknowledged too. */
+  readonly gaps: readonly { readonly firstOffset: number; readonly lastOffset: number }[]
+}
+
+/** Throws BadBatchError. */
+export function pickAcquired(bytes: Uint8Array, acquired: readonly AcquiredSpan[]): PickedRecords {
+  const all = recordsFrom(bytes, 0, true).records
+  const records: (LogRecord & { deliveryCount: number })[] = []
+  const gaps: { firstOffset: number; lastOffset: number }[] = []
+  let i = 0
+  for (const span of acquired.toSorted((a, b) => a.firstOffset - b.firstOffset)) {
+    let next = span.firstOffset
+    for (; i < all.length && all[i]!.offset <= span.lastOffset; i++) {
+      const record = all[i]!
+      if (record.offset < next) continue
+      if (record.offset > next) gaps.push({ firstOffset: next, lastOffset: record.offset - 1 })
+      records.push({ ...record, deliveryCount: span.deliveryCount })
+      next = record.offset + 1
+    }
+    if (next <= span.lastOffset) gaps.push({ firstOffset: next, lastOffset: span.lastOffset })
+  }
+  return { records, gaps }
+}

@@ -1,0 +1,104 @@
+// The start offsets of a share group (KIP-932): describe, alter, delete. Every function throws KafkaError or RequestError.
+
+import { alterShareGroupOffsets } from '../../protocol/messages/alter-share-group-offsets.ts'
+import { deleteShareGroupOffsets } from '../../protocol/messages/delete-share-group-offsets.ts'
+import { describeShareGroupOffsets } from '../../protocol/messages/describe-share-group-offsets.ts'
+import { throwIfError } from '../client-error.ts'
+import type { Cluster } from '../cluster.ts'
+import type { BrokerConnection } from '../connection.ts'
+import { Coordinator } from '../coordinator.ts'
+import type { CommittedOffset } from '../group-offsets.ts'
+import { byTopic, type TopicPartition } from '../partition-offsets.ts'
+
+/** A figure is null where the broker does not tell it. */
+export interface QueueProgress extends TopicPartition {
+  /** Every record below it is finished. Null until a member has fetched from the partition. */
+  readonly startOffset: number | null
+  /** The records that are not finished: waiting or in flight. */
+  readonly lag: number | null
+  /** Chronik's own figures: the records that members hold, and how many were redelivered and dead-lettered. */
+  readonly inFlight: number | null
+  readonly redelivered: number | null
+  readonly deadLettered: number | null
+}
+
+export function findShareOffsets(cluster: Cluster, groupId: string): Promise<QueueProgress[]> {
+  const limits = { timeoutMs: cluster.requestTimeoutMs }
+  return new Coordinator(cluster, groupId).call(limits, (to) => shareOffsetsAt(to, groupId))
+}
+
+/** Asks the group's coordinator once. */
+export async function shareOffsetsAt(
+  connection: BrokerConnection,
+  groupId: string,
+): Promise<QueueProgress[]> {
+  const { groups } = await connection.request(describeShareGroupOffsets, () => ({
+    groups: [{ groupId, topics: null }],
+  }))
+  const known = (value: number): number | null => (value < 0 ? null : value)
+  return groups.flatMap(({ errorCode, errorMessage, topics }) => {
+    throwIfError(errorCode, `offsets of share group ${groupId}`, errorMessage)
+    return topics.flatMap(({ topicName: topic, partitions }) =>
+      partitions.map(({ partitionIndex: partition, ...one }) => {
+        const context = `offset of share group ${groupId} in ${topic}-${partition}`
+        throwIfError(one.errorCode, context, one.errorMessage)
+        return {
+          topic,
+          partition,
+          startOffset: known(one.startOffset),
+          lag: known(one.lag),
+          inFlight: known(one.inFlight),
+          redelivered: known(one.redelivered),
+          deadLettered: known(one.deadLettered),
+        }
+      }),
+    )
+  })
+}
+
+/** The group must have no members. It forgets the delivery counts and acknowledgements in these partitions. */
+export function resetShareOffsets(
+  cluster: Cluster,
+  groupId: string,
+  offsets: readonly CommittedOffset[],
+): Promise<void> {
+  const limits = { timeoutMs: cluster.requestTimeoutMs }
+  return new Coordinator(cluster, groupId).call(limits, async (connection) => {
+    const response = await connection.request(alterShareGroupOffsets, () => ({
+      groupId,
+      topics: byTopic(offsets).map(([topicName, list]) => ({
+        topicName,
+        partitions: list.map((one) => ({ partitionIndex: one.partition, startOffset: one.offset })),
+      })),
+    }))
+    throwIfError(response.errorCode, `offsets of share group ${groupId}`, response.errorMessage)
+    for (const { topicName, partitions } of response.responses) {
+      for (const { partitionIndex, errorCode, errorMessage } of partitions) {
+        const context = `offset of share group ${groupId} in ${topicName}-${partitionIndex}`
+        throwIfError(errorCode, context, errorMessage)
+      }
+    }
+  })
+}
+
+/** The group must have no members. */
+export function removeShareOffsets(
+  cluster: Cluster,
+  groupId: string,
+  topics: readonly string[],
+): Promise<void> {
+  const limits = {
+    timeoutMs: cluster.requestTimeoutMs,
+    final: 'UNKNOWN_TOPIC_OR_PARTITION' as const,
+  }
+  return new Coordinator(cluster, groupId).call(limits, async (connection) => {
+    const response = await connection.request(deleteShareGroupOffsets, () => ({
+      groupId,
+      topics: topics.map((topicName) => ({ topicName })),
+    }))
+    throwIfError(response.errorCode, `offsets of share group ${groupId}`, response.errorMessage)
+    for (const { topicName, errorCode, errorMessage } of response.responses) {
+      throwIfError(errorCode, `offsets of share group ${groupId} in ${topicName}`, errorMessage)
+    }
+  })
+}

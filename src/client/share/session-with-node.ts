@@ -1,0 +1,260 @@
+// A share consumer's share session with one node (KIP-932). It sends one request at a time, each with the next epoch. After any
+// failure of a whole request the epoch is uncertain, so the session ends and closes its connection; the node then releases its records.
+
+import { assert } from '../../base/assert.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { ResponseOf } from '../../protocol/message.ts'
+import {
+  type AcknowledgeType,
+  shareAcknowledge,
+  ShareSessionEpoch,
+} from '../../protocol/messages/share-acknowledge.ts'
+import { ShareAcquireMode, shareFetch } from '../../protocol/messages/share-fetch.ts'
+import { ClientError, KafkaError, RequestError, throwIfError } from '../client-error.ts'
+import type { Cluster, NodeInfo, RequestLane } from '../cluster.ts'
+import type { BrokerConnection } from '../connection.ts'
+import { byTopicId, type OwnedPartition } from '../heartbeat-member.ts'
+import {
+  type AcknowledgeOutcome,
+  acknowledgeOutcomeOf,
+  PendingAcknowledgements,
+} from './acknowledgements.ts'
+
+export interface ShareFetchLimits {
+  readonly waitMs: number
+  readonly bytesMax: number
+  readonly recordsMax: number
+  /** Never exceed `recordsMax`, even if a batch has to be divided between consumers (KIP-1206). */
+  readonly exact: boolean
+}
+
+type PartitionResponse = ResponseOf<typeof shareFetch>['responses'][number]['partitions'][number]
+
+export interface ShareFetched {
+  readonly partition: OwnedPartition
+  readonly response: PartitionResponse
+}
+
+type Pending = ReadonlyMap<string, PendingAcknowledgements>
+
+const RESPONSE_GRACE_MS = 10_000
+const EPOCH_MAX = 0x7fff_ffff
+const RENEW_SINCE = 2
+const ENDED: AcknowledgeOutcome = { kind: 'refused', message: 'the share session has ended' }
+
+const idOf = (topicId: string, partition: number): string => `${topicId} ${partition}`
+
+export class SessionWithNode {
+  readonly #cluster: Cluster
+  readonly #node: NodeInfo
+  readonly #member: { readonly groupId: string; readonly memberId: string }
+  readonly #lane: RequestLane
+  #epoch: number = ShareSessionEpoch.OPEN
+  /** The partitions that the node has in the session, by `idOf`. */
+  #partitions: ReadonlyMap<string, OwnedPartition> = new Map()
+  #pending = new Map<string, PendingAcknowledgements>()
+  #last: Promise<unknown> = Promise.resolve()
+  #isFlushScheduled = false
+  #hasEnded = false
+  /** As of the last response. */
+  lockTimeoutMs: number | undefined
+
+  constructor(
+    cluster: Cluster,
+    node: NodeInfo,
+    member: { readonly groupId: string; readonly memberId: string },
+  ) {
+    this.#cluster = cluster
+    this.#node = node
+    this.#member = member
+    this.#lane = cluster.openLane()
+  }
+
+  get hasEnded(): boolean {
+    return this.#hasEnded
+  }
+
+  /** Sent with the next fetch if that begins in this turn, otherwise in a request of its own. Never rejects. */
+  acknowledge(
+    partition: OwnedPartition,
+    range: { readonly firstOffset: number; readonly lastOffset: number },
+    type: AcknowledgeType,
+  ): Promise<AcknowledgeOutcome> {
+    if (this.#hasEnded) return Promise.resolve(ENDED)
+    const id = idOf(partition.topicId, partition.partition)
+    const pending = this.#pending.get(id) ?? new PendingAcknowledgements(partition)
+    this.#pending.set(id, pending)
+    if (!this.#isFlushScheduled) {
+      this.#isFlushScheduled = true
+      this.#cluster.env.timers.soon(() => {
+        this.#isFlushScheduled = false
+        // The outcomes of the acknowledgements report a failure.
+        this.#inTurn(() => this.#flush()).catch(() => undefined)
+      })
+    }
+    const message = 'another delivery of the record is being acknowledged'
+    return pending.add(range, type) ?? Promise.resolve({ kind: 'refused', message })
+  }
+
+  /** `partitions`: all that are wanted from this node from here on. Throws KafkaError, RequestError, ClientError. */
+  fetch(partitions: readonly OwnedPartition[], limits: ShareFetchLimits): Promise<ShareFetched[]> {
+    const wanted = new Map(partitions.map((one) => [idOf(one.topicId, one.partition), one]))
+    return this.#inTurn(async () => {
+      // A ShareFetch adds every partition that it names to the session, and one that renews fetches nothing.
+      const canCarry = [...this.#pending].every(([id, one]) => wanted.has(id) && !one.hasRenewal)
+      if (!canCarry) await this.#flush()
+      const carried: Pending = canCarry ? this.#takePending() : new Map()
+      return this.#send(carried, (connection) => this.#fetch(connection, wanted, carried, limits))
+    })
+  }
+
+  /** Sends the remaining acknowledgements; the node releases every other record. Throws as `fetch`. */
+  async close(): Promise<void> {
+    try {
+      await this.#inTurn(async () => {
+        if (this.#hasEnded || this.#epoch === ShareSessionEpoch.OPEN) return
+        await this.#flush()
+        const none: Pending = new Map()
+        await this.#send(none, (to) => this.#acknowledge(to, none, ShareSessionEpoch.CLOSE))
+      })
+    } finally {
+      this.end()
+    }
+  }
+
+  end(): void {
+    this.#hasEnded = true
+    for (const pending of this.#takePending().values()) pending.settle(ENDED)
+    this.#cluster.closeLane(this.#lane)
+  }
+
+  #inTurn<T>(run: () => Promise<T>): Promise<T> {
+    const result = this.#last.then(run, run)
+    this.#last = result
+    return result
+  }
+
+  #takePending(): Pending {
+    const pending = this.#pending
+    this.#pending = new Map()
+    return pending
+  }
+
+  async #flush(): Promise<void> {
+    if (this.#pending.size === 0) return
+    assert(this.#epoch !== ShareSessionEpoch.OPEN, 'an acknowledgement before the first fetch')
+    const pending = this.#takePending()
+    await this.#send(pending, (connection) => this.#acknowledge(connection, pending, this.#epoch))
+  }
+
+  /** Settles every one of `pending` that `request` does not. */
+  async #send<T>(
+    pending: Pending,
+    request: (connection: BrokerConnection) => Promise<T>,
+  ): Promise<T> {
+    let outcome: AcknowledgeOutcome = { kind: 'unknown', message: 'missing from the response' }
+    try {
+      if (this.#hasEnded) throw new RequestError('not-sent', 'the share session has ended')
+      const result = await request(await this.#cluster.connectionTo(this.#node, this.#lane))
+      this.#epoch = this.#epoch === EPOCH_MAX ? 1 : this.#epoch + 1
+      return result
+    } catch (error) {
+      outcome = outcomeOfFailure(error)
+      this.end()
+      throw error
+    } finally {
+      for (const one of pending.values()) one.settle(outcome)
+    }
+  }
+
+  async #fetch(
+    connection: BrokerConnection,
+    wanted: ReadonlyMap<string, OwnedPartition>,
+    pending: Pending,
+    limits: ShareFetchLimits,
+  ): Promise<ShareFetched[]> {
+    const named = [...wanted].filter(([id]) => !this.#partitions.has(id) || pending.has(id))
+    const forgotten = [...this.#partitions].filter(([id]) => !wanted.has(id))
+    const { RECORD_LIMIT, BATCH_OPTIMIZED } = ShareAcquireMode
+    const response = await connection.request(
+      shareFetch,
+      () => ({
+        ...this.#member,
+        shareSessionEpoch: this.#epoch,
+        maxWaitMs: limits.waitMs,
+        minBytes: 1,
+        maxBytes: limits.bytesMax,
+        maxRecords: limits.recordsMax,
+        batchSize: limits.recordsMax,
+        shareAcquireMode: limits.exact ? RECORD_LIMIT : BATCH_OPTIMIZED,
+        topics: topicsOf(
+          named.map(([, one]) => one),
+          pending,
+        ),
+        forgottenTopicsData: byTopicId(forgotten.map(([, one]) => one)),
+      }),
+      { timeoutMs: limits.waitMs + RESPONSE_GRACE_MS },
+    )
+    throwIfError(response.errorCode, `share group ${this.#member.groupId}`, response.errorMessage)
+    this.#partitions = wanted
+    if (response.acquisitionLockTimeoutMs > 0)
+      this.lockTimeoutMs = response.acquisitionLockTimeoutMs
+    return response.responses.flatMap(({ topicId, partitions }) =>
+      partitions.flatMap((one) => {
+        const id = idOf(topicId, one.partitionIndex)
+        const { acknowledgeErrorCode: code, acknowledgeErrorMessage: message } = one
+        pending.get(id)?.settle(acknowledgeOutcomeOf(code, message))
+        const partition = wanted.get(id)
+        return partition === undefined ? [] : [{ partition, response: one }]
+      }),
+    )
+  }
+
+  async #acknowledge(connection: BrokerConnection, pending: Pending, epoch: number): Promise<void> {
+    const all = [...pending.values()]
+    const isRenewAck = all.some(({ hasRenewal }) => hasRenewal)
+    if (isRenewAck && (connection.versionOf(shareAcknowledge) ?? 0) < RENEW_SINCE) {
+      throw new RequestError('unsupported', 'the broker does not support the renewal of locks')
+    }
+    const response = await connection.request(
+      shareAcknowledge,
+      () => ({
+        ...this.#member,
+        shareSessionEpoch: epoch,
+        isRenewAck,
+        topics: topicsOf(
+          all.map(({ partition }) => partition),
+          pending,
+        ),
+      }),
+      { timeoutMs: RESPONSE_GRACE_MS },
+    )
+    throwIfError(response.errorCode, `share group ${this.#member.groupId}`, response.errorMessage)
+    for (const { topicId, partitions } of response.responses) {
+      for (const { partitionIndex, errorCode, errorMessage } of partitions) {
+        const outcome = acknowledgeOutcomeOf(errorCode, errorMessage)
+        pending.get(idOf(topicId, partitionIndex))?.settle(outcome)
+      }
+    }
+  }
+}
+
+function topicsOf(partitions: readonly OwnedPartition[], pending: Pending) {
+  return byTopicId(partitions).map(({ topicId, partitions: indexes }) => ({
+    topicId,
+    partitions: indexes.map((partitionIndex) => ({
+      partitionIndex,
+      acknowledgementBatches: pending.get(idOf(topicId, partitionIndex))?.batches() ?? [],
+    })),
+  }))
+}
+
+function outcomeOfFailure(error: unknown): AcknowledgeOutcome {
+  if (error instanceof KafkaError && error.code !== ErrorCode.NONE) {
+    return acknowledgeOutcomeOf(error.code, error.explanation)
+  }
+  const isUnsent =
+    error instanceof ClientError || (error instanceof RequestError && !error.mayBeDone)
+  const message = error instanceof Error ? error.message : String(error)
+  return { kind: isUnsent ? 'refused' : 'unknown', message }
+}

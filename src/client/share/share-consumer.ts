@@ -1,0 +1,266 @@
+// A member of a share group (KIP-932): it acquires records from the leaders of its partitions, and accepts, releases or rejects each
+// one. Nothing is acknowledged implicitly. A record that is not acknowledged is delivered again once its lock expires.
+
+import type { Timer } from '../../env/env.ts'
+import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts'
+import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
+import { unlessSlow } from '../client-env.ts'
+import { ClientError, isTransient, KafkaError } from '../client-error.ts'
+import type { Cluster, NodeInfo } from '../cluster.ts'
+import type { ConsumedRecord } from '../consumer.ts'
+import { HeartbeatMember, type OwnedPartition } from '../heartbeat-member.ts'
+import type { AcknowledgeOutcome } from './acknowledgements.ts'
+import { pickAcquired } from './acquired-records.ts'
+import { SessionWithNode, type ShareFetched } from './session-with-node.ts'
+
+export interface ShareConsumerOptions {
+  readonly groupId: string
+  readonly topics: readonly string[]
+  /** max.poll.records, for each node. */
+  readonly recordsMax: number
+  /**
+   * Acquires at most `recordsMax` records in all, and only during a `poll`, by asking one node at a time. For slow workers, which
+   * would otherwise hold records that others could process.
+   */
+  readonly exact: boolean
+  readonly fetchWaitMs: number
+  readonly fetchBytesMax: number
+  /** Renews the locks of unacknowledged records in the background (KIP-1222). */
+  readonly renewLocks: boolean
+}
+
+export interface SharedRecord extends ConsumedRecord {
+  /** 1 for the first delivery. */
+  readonly deliveryCount: number
+}
+
+export type ShareVerdict = 'accept' | 'release' | 'reject' | 'renew'
+
+const DEFAULTS = {
+  recordsMax: 500,
+  exact: false,
+  fetchWaitMs: 500,
+  fetchBytesMax: 16 * 1024 * 1024,
+  renewLocks: false,
+}
+const TYPES = {
+  accept: AcknowledgeType.ACCEPT,
+  release: AcknowledgeType.RELEASE,
+  reject: AcknowledgeType.REJECT,
+  renew: AcknowledgeType.RENEW,
+} as const
+const BACKOFF_MS = 100
+/** With `exact`, how long one of several idle nodes may delay the others. */
+const TURN_MS = 100
+const RENEWALS_PER_LOCK = 3
+
+export class ShareConsumer {
+  readonly #cluster: Cluster
+  readonly #options: ShareConsumerOptions
+  readonly #member: HeartbeatMember
+  #assignment: readonly OwnedPartition[] = []
+  /** These three are by node id. */
+  readonly #sessions = new Map<number, SessionWithNode>()
+  readonly #fetching = new Set<number>()
+  readonly #notBeforeMs = new Map<number, number>()
+  /** Every record that is acquired and not yet acknowledged. */
+  readonly #held = new Map<SharedRecord, { session: SessionWithNode; partition: OwnedPartition }>()
+  #arrived: SharedRecord[] = []
+  #failure: unknown
+  #changed = Promise.withResolvers<void>()
+  #renewal: Timer | undefined
+  #refreshNotBeforeMs = 0
+  /** With `exact`: the number of fetches so far, and of empty ones in a row. */
+  #turn = 0
+  #emptyTurns = 0
+  #isWoken = false
+  #isClosed = false
+
+  constructor(
+    cluster: Cluster,
+    options: Partial<ShareConsumerOptions> & Pick<ShareConsumerOptions, 'groupId' | 'topics'>,
+  ) {
+    this.#cluster = cluster
+    this.#options = { ...DEFAULTS, ...options }
+    const { groupId, topics } = options
+    this.#member = new HeartbeatMember(
+      cluster,
+      { kind: 'share', groupId, topics, rebalanceTimeoutMs: cluster.requestTimeoutMs },
+      () => this.#changed.resolve(),
+    )
+  }
+
+  get memberId(): string {
+    return this.#member.memberId
+  }
+
+  get assignment(): readonly OwnedPartition[] {
+    return this.#assignment
+  }
+
+  /**
+   * The next records; none if nothing came in `waitMs`. Joins the group first where necessary. Transient failures of fetches are
+   * retried. Throws KafkaError, RequestError, and ClientError `closed`.
+   */
+  async poll(waitMs: number, recordsMax = this.#options.recordsMax): Promise<SharedRecord[]> {
+    if (this.#isClosed) throw new ClientError('closed', 'the consumer is closed')
+    const { clock, timers } = this.#cluster.env
+    const untilMs = clock.monotonicMs() + waitMs
+    this.#isWoken = false
+    do {
+      this.#changed = Promise.withResolvers()
+      if (!this.#member.isStable) this.#assignment = await this.#member.join()
+      if (this.#arrived.length > 0 || this.#failure !== undefined) break
+      const nodes = this.#idleNodes()
+      if (this.#options.exact && nodes.length > 0) {
+        await this.#fetchInTurn(nodes, recordsMax)
+        continue
+      }
+      for (const one of nodes) void this.#fetch(one, this.#options.fetchWaitMs, recordsMax)
+      const leftMs = Math.max(0, untilMs - clock.monotonicMs())
+      await unlessSlow(timers, this.#changed.promise, Math.min(leftMs, BACKOFF_MS))
+    } while (!this.#isWoken && !this.#isClosed && clock.monotonicMs() < untilMs)
+    const failure = this.#failure
+    this.#failure = undefined
+    if (failure !== undefined) throw failure
+    const arrived = this.#arrived
+    this.#arrived = []
+    return arrived
+  }
+
+  /** `record` is an object that `poll` returned. Calls of one turn share a request. Never rejects. */
+  acknowledge(record: SharedRecord, verdict: ShareVerdict): Promise<AcknowledgeOutcome> {
+    const held = this.#held.get(record)
+    if (held === undefined) {
+      return Promise.resolve({ kind: 'refused', message: 'this consumer does not hold the record' })
+    }
+    if (verdict !== 'renew') this.#held.delete(record)
+    const range = { firstOffset: record.offset, lastOffset: record.offset }
+    return held.session.acknowledge(held.partition, range, TYPES[verdict])
+  }
+
+  /** Makes a waiting `poll` return. */
+  wakeUp(): void {
+    this.#isWoken = true
+    this.#changed.resolve()
+  }
+
+  /** Sends the remaining acknowledgements, releases all other records, and leaves the group. */
+  async close(): Promise<void> {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.#renewal?.cancel()
+    const results = await Promise.allSettled([...this.#sessions.values()].map((one) => one.close()))
+    results.push(...(await Promise.allSettled([this.#member.leave()])))
+    this.abort()
+    // After a transient failure, the closed connections and the session timeout have the same effect.
+    for (const result of results) {
+      if (result.status === 'rejected' && !isTransient(result.reason)) throw result.reason
+    }
+  }
+
+  /** Stops without a word to the brokers. */
+  abort(): void {
+    this.#isClosed = true
+    this.#renewal?.cancel()
+    this.#member.stop()
+    for (const session of this.#sessions.values()) session.end()
+    this.#held.clear()
+    this.wakeUp()
+  }
+
+  /** The leaders that can be sent a fetch now, with their partitions. */
+  #idleNodes(): [NodeInfo, OwnedPartition[]][] {
+    const nowMs = this.#cluster.env.clock.monotonicMs()
+    const nodes = new Map<number, [NodeInfo, OwnedPartition[]]>()
+    for (const partition of this.#assignment) {
+      const node = this.#cluster.leaderOf(partition.topic, partition.partition)?.node
+      if (node === undefined) this.#refresh()
+      else if (this.#fetching.has(node.id) || (this.#notBeforeMs.get(node.id) ?? 0) > nowMs)
+        continue
+      else if (nodes.has(node.id)) nodes.get(node.id)?.[1].push(partition)
+      else nodes.set(node.id, [node, [partition]])
+    }
+    return this.#isClosed ? [] : [...nodes.values()]
+  }
+
+  /** Waits for records only after every node has had none. */
+  async #fetchInTurn(nodes: [NodeInfo, OwnedPartition[]][], recordsMax: number): Promise<void> {
+    const idleWaitMs = nodes.length === 1 ? this.#options.fetchWaitMs : TURN_MS
+    const waitMs = this.#emptyTurns >= nodes.length - 1 ? idleWaitMs : 0
+    await this.#fetch(nodes[this.#turn++ % nodes.length]!, waitMs, recordsMax)
+    this.#emptyTurns = this.#arrived.length > 0 ? 0 : this.#emptyTurns + 1
+  }
+
+  async #fetch(
+    [node, partitions]: [NodeInfo, OwnedPartition[]],
+    waitMs: number,
+    recordsMax: number,
+  ): Promise<void> {
+    const { groupId, exact, fetchBytesMax: bytesMax } = this.#options
+    let session = this.#sessions.get(node.id)
+    if (session === undefined || session.hasEnded) {
+      session = new SessionWithNode(this.#cluster, node, { groupId, memberId: this.memberId })
+      this.#sessions.set(node.id, session)
+    }
+    this.#fetching.add(node.id)
+    try {
+      const fetched = await session.fetch(partitions, { waitMs, bytesMax, recordsMax, exact })
+      for (const one of fetched) this.#take(node, session, one)
+    } catch (error) {
+      this.#backOff(node)
+      if (!isTransient(error) && !this.#isClosed) this.#failure ??= error
+    } finally {
+      this.#fetching.delete(node.id)
+      this.#changed.resolve()
+    }
+  }
+
+  #take(node: NodeInfo, session: SessionWithNode, { partition, response }: ShareFetched): void {
+    const { errorCode, errorMessage } = response
+    if (errorCode !== ErrorCode.NONE) {
+      this.#backOff(node)
+      if (isRetriable(errorCode) || errorCode === ErrorCode.FENCED_STATE_EPOCH) return
+      const context = `share fetch of ${partition.topic}-${partition.partition}`
+      this.#failure ??= new KafkaError(errorCode, context, errorMessage)
+      return
+    }
+    if (this.#isClosed) return
+    const bytes = response.records ?? new Uint8Array(0)
+    const { records, gaps } = pickAcquired(bytes, response.acquiredRecords)
+    for (const gap of gaps) void session.acknowledge(partition, gap, AcknowledgeType.GAP)
+    for (const one of records) {
+      const record = { topic: partition.topic, partition: partition.partition, ...one }
+      this.#held.set(record, { session, partition })
+      this.#arrived.push(record)
+    }
+    if (records.length > 0) this.#scheduleRenewal(session.lockTimeoutMs)
+  }
+
+  #scheduleRenewal(lockTimeoutMs: number | undefined): void {
+    if (!this.#options.renewLocks || lockTimeoutMs === undefined) return
+    this.#renewal ??= this.#cluster.env.timers.after(lockTimeoutMs / RENEWALS_PER_LOCK, () => {
+      this.#renewal = undefined
+      // A lock that is lost shows in the outcome of the record's final acknowledgement.
+      for (const [record, { session }] of this.#held) {
+        if (session.hasEnded) continue
+        void this.acknowledge(record, 'renew')
+        this.#scheduleRenewal(session.lockTimeoutMs)
+      }
+    })
+  }
+
+  #backOff(node: NodeInfo): void {
+    this.#notBeforeMs.set(node.id, this.#cluster.env.clock.monotonicMs() + BACKOFF_MS)
+    this.#refresh()
+  }
+
+  #refresh(): void {
+    const nowMs = this.#cluster.env.clock.monotonicMs()
+    if (nowMs < this.#refreshNotBeforeMs || this.#isClosed) return
+    this.#refreshNotBeforeMs = nowMs + BACKOFF_MS
+    this.#cluster.refresh(this.#options.topics).catch((error: unknown) => {
+      if (!isTransient(error) && !this.#isClosed) this.#failure ??= error
+    })
+  }
+}

@@ -1,0 +1,113 @@
+// Writes the records of a transactional producer's transactions. It stays in use until a send fails or is given up; that leaves
+// a gap in a sequence, so the next transaction needs a new writer and a new epoch.
+
+import type { Cluster } from '../cluster.ts'
+import { keyOf, type TopicPartition } from '../partition-offsets.ts'
+import type { ProducerIdentity } from '../produce-batch.ts'
+import type { ProducerOptions } from '../producer-options.ts'
+import { Producer } from '../producer.ts'
+import {
+  REQUEST_VERSIONS_MAX,
+  type TransactionProtocol,
+  type TransactionRequests,
+} from './transaction-requests.ts'
+
+export interface TransactionWriterOptions {
+  readonly transactionalId: string
+  readonly protocol: TransactionProtocol
+  readonly requests: TransactionRequests
+  readonly producer: Partial<ProducerOptions>
+  /** Called once, with the first failure. */
+  readonly failed: (error: unknown) => void
+}
+
+export class TransactionWriter {
+  readonly producer: Producer
+  readonly #cluster: Cluster
+  readonly #options: TransactionWriterOptions
+  #identity: ProducerIdentity | undefined
+  /** Protocol 1: the partitions that the coordinator has added to the current transaction, by `keyOf`. */
+  readonly #added = new Set<string>()
+  readonly #toAdd = new Map<string, TopicPartition>()
+  #adding: Promise<void> | undefined
+  #isBroken = false
+
+  constructor(cluster: Cluster, options: TransactionWriterOptions) {
+    this.#cluster = cluster
+    this.#options = options
+    this.producer = new Producer(
+      cluster,
+      { ...options.producer, acks: 'all', idempotent: true },
+      {
+        transactionalId: options.transactionalId,
+        produceVersionMax: REQUEST_VERSIONS_MAX[options.protocol].produce,
+        identityFor: (partition) => this.#identityFor(partition),
+        failed: (error) => this.#fail(error),
+      },
+    )
+  }
+
+  get isBroken(): boolean {
+    return this.#isBroken
+  }
+
+  /** Whether the coordinator has confirmed a partition of the current transaction. Always false in protocol 2. */
+  get hasAddedPartitions(): boolean {
+    return this.#added.size > 0
+  }
+
+  /** Sequences continue if `identity` is the same object as before, and restart at 0 otherwise. */
+  begin(identity: ProducerIdentity): void {
+    this.#identity = identity
+    this.#added.clear()
+  }
+
+  /** Gives up the records that are not yet acknowledged, and waits until no AddPartitionsToTxn is in flight. */
+  async giveUp(): Promise<void> {
+    if (this.producer.bufferedBytes > 0) this.close()
+    await this.#adding
+  }
+
+  close(): void {
+    this.#isBroken = true
+    this.producer.abort()
+  }
+
+  #identityFor({ topic, partition }: TopicPartition): ProducerIdentity | undefined {
+    const identity = this.#identity
+    if (this.#isBroken || identity === undefined) return undefined
+    const key = keyOf({ topic, partition })
+    if (this.#options.protocol === 2 || this.#added.has(key)) return identity
+    this.#toAdd.set(key, { topic, partition })
+    this.#adding ??= this.#addPartitions(identity)
+    return undefined
+  }
+
+  async #addPartitions(identity: ProducerIdentity): Promise<void> {
+    // The producer is still going through its partitions: one request adds them all.
+    await Promise.resolve()
+    try {
+      while (this.#toAdd.size > 0 && !this.#isBroken) {
+        const partitions = new Map(this.#toAdd)
+        await this.#options.requests.addPartitions(identity, [...partitions.values()])
+        for (const key of partitions.keys()) {
+          this.#added.add(key)
+          this.#toAdd.delete(key)
+        }
+        this.producer.resume()
+      }
+    } catch (error) {
+      this.#fail(error)
+    } finally {
+      this.#adding = undefined
+    }
+  }
+
+  #fail(error: unknown): void {
+    if (this.#isBroken) return
+    this.#isBroken = true
+    this.#options.failed(error)
+    // Not from within the producer's own call.
+    this.#cluster.env.timers.soon(() => this.producer.abort())
+  }
+}
