@@ -4,7 +4,6 @@ import { allCommitted } from '../client/all-offsets.ts'
 import { ClientError, isTransient } from '../client/client-error.ts'
 import type { ClientEnv } from '../client/client-env.ts'
 import type { Cluster } from '../client/cluster.ts'
-import { INTERNAL_TOPICS } from '../controller/metadata-image.ts'
 import type { Env } from '../env/env.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
@@ -16,12 +15,14 @@ import { ChunkDraft } from './chunk-draft.ts'
 import { ClusterFollower } from './cluster-follower.ts'
 import {
   type CopiedState,
+  encodeOffsets,
   LaterMetadata,
   metadataFrom,
   type MetadataSource,
   StateParts,
 } from './cluster-state.ts'
 import { DefaultsWatch } from './defaults-watch.ts'
+import { HeldOffsets } from './held-offsets.ts'
 import { Persisting } from './persisting.ts'
 import { Waiting } from './waiting.ts'
 
@@ -63,6 +64,7 @@ export class BaseRun {
   readonly #defaults: DefaultsWatch
   readonly #persisting: Persisting
   readonly #parts: StateParts
+  readonly #heldOffsets = new HeldOffsets()
   /** Of what passes, and repeats while it lasts. */
   readonly #quietLog: QuietLog
   readonly #failure = Promise.withResolvers<never>()
@@ -75,7 +77,10 @@ export class BaseRun {
   #metadataOffset: number
   /** Monotonic: all topics that were there then are followed. */
   #topicsUpToMs: number
-  #hasOffsets: boolean
+  /** By name. */
+  #topicIds: ReadonlyMap<string, string> = new Map()
+  /** Offsets that this run read have entered the backup. */
+  #hasOwnOffsets = false
   #hasDefaults: boolean
   #isEnding = false
 
@@ -86,7 +91,6 @@ export class BaseRun {
     this.#quietLog = new QuietLog({ ...env, intervalMs: LOG_INTERVAL_MS })
     this.#parts = new StateParts(options.sealer, env.random)
     this.#persisting = new Persisting(env, () => counts.storeFailures.add())
-    this.#hasOffsets = writer.state.offsets !== null
     this.#metadataOffset = first.offset
     this.#failure.promise.catch(() => undefined)
     this.#follower = new ClusterFollower({
@@ -181,10 +185,12 @@ export class BaseRun {
   async #write(untilMs: number): Promise<void> {
     const { clock } = this.#options.env
     let writtenMs = clock.monotonicMs()
-    const isOver = (): boolean => this.#isEnding || this.#readUpToMs >= untilMs
+    const isOver = (): boolean =>
+      this.#isEnding || (this.#hasOwnOffsets && this.#readUpToMs >= untilMs)
     for (let isLast = false; !isLast;) {
       const isFull = (): boolean => this.#draft.bytes >= CHUNK_BYTES
       await this.#due.until(() => isOver() || isFull(), INTERVAL_MS, this.#options.env)
+      this.#releaseOffsets()
       isLast = isOver()
       const isNews = !this.#draft.isEmpty || !this.#parts.isEmpty
       if (!isNews && !isLast && clock.monotonicMs() - writtenMs < IDLE_MS) continue
@@ -214,9 +220,22 @@ export class BaseRun {
   /** The same by this run's own reads, or -1. The store's time proves nothing after the clock was set back. */
   get #readUpToMs(): number {
     const { clock } = this.#options.env
-    const upToMs = Math.min(this.#follower.upToMs, this.#topicsUpToMs) - STALE_MS
-    if (upToMs === -Infinity || !this.#hasOffsets || !this.#hasDefaults) return -1
+    const upToMs = this.#followedUpToMs
+    const hasOffsets = this.#hasOwnOffsets || this.#writer.state.offsets !== null
+    if (upToMs === -Infinity || !hasOffsets || !this.#hasDefaults) return -1
     return Math.floor(clock.nowMs() - (clock.monotonicMs() - upToMs))
+  }
+
+  /** On the monotonic clock: every record that was acknowledged before then is in the draft or in the store. */
+  get #followedUpToMs(): number {
+    return Math.min(this.#follower.upToMs, this.#topicsUpToMs) - STALE_MS
+  }
+
+  #releaseOffsets(): void {
+    const offsets = this.#heldOffsets.release(this.#followedUpToMs)
+    if (offsets === undefined) return
+    this.#parts.takeOffsets(offsets)
+    this.#hasOwnOffsets = true
   }
 
   #takeMetadata(copied: CopiedState, sinceMs: number): void {
@@ -224,8 +243,9 @@ export class BaseRun {
     this.#metadataOffset = copied.offset
     this.#parts.takeMetadata(copied)
     const followed = topics
-      .filter(({ name }) => !INTERNAL_TOPICS.includes(name))
+      .filter(({ isInternal }) => !isInternal)
       .map(({ name, id, partitions }) => ({ name, id, partitions: partitions.length }))
+    this.#topicIds = new Map(followed.map(({ name, id }) => [name, id]))
     this.#writer.positions.keepOnly(new Set(followed.map(({ id }) => id)))
     this.#follower.follow(followed, this.#writer.positions, sinceMs)
   }
@@ -241,6 +261,7 @@ export class BaseRun {
         const isNewer = copied !== undefined && copied.offset > this.#metadataOffset
         if (isNewer && !this.#isEnding) this.#takeMetadata(copied, this.#topicsUpToMs)
         if (copied === undefined || isNewer) this.#topicsUpToMs = askedMs
+        this.#releaseOffsets()
         // It may be all that was waited for.
         this.#due.wake()
       } catch (error) {
@@ -258,9 +279,10 @@ export class BaseRun {
     while (!this.#isEnding) {
       let waitMs = RETRY_MS
       try {
-        const bytes = this.#parts.takeOffsets(await allCommitted(cluster))
-        this.#hasOffsets = true
-        waitMs = Math.max(OFFSETS_MS, (bytes / OFFSETS_BYTES_PER_S) * 1000)
+        const topicIds = this.#topicIds
+        const offsets = encodeOffsets(await allCommitted(cluster), topicIds)
+        this.#heldOffsets.hold(offsets, env.clock.monotonicMs())
+        waitMs = Math.max(OFFSETS_MS, (offsets.bytes.length / OFFSETS_BYTES_PER_S) * 1000)
       } catch (error) {
         if (this.#isEnding) return
         if (!isTransient(error)) this.#failure.reject(error)

@@ -6,7 +6,12 @@ import type { Clock, Random } from '../env/env.ts'
 import { encodeVersioned } from '../protocol/message.ts'
 import { openTail, type ReadPage, type ChainTail } from './chain.ts'
 import { JoinedBody, type ChunkDraft, type NewStateParts, type StatePlaces } from './chunk-draft.ts'
-import { type ChunkIndex, chunkIndex, backupPage, type BackupPageInput } from './chunk-index.ts'
+import {
+  type ChunkIndex,
+  encodeChunkIndex,
+  backupPage,
+  type BackupPageInput,
+} from './chunk-index.ts'
 import { listWords } from './lists.ts'
 import { chunkFolder, newWord, pageFolder, parseWord } from './names.ts'
 import { objectEnd } from './object-end.ts'
@@ -75,7 +80,7 @@ export class ChainWriter {
     this.#earlierPages = pagesUpTo(tail?.page)
     this.#unpaged = (tail?.chunks ?? []).map((chunk) => ({
       ...chunk,
-      index: encodeVersioned(chunkIndex, chunkIndex.maxVersion, chunk.index),
+      index: encodeChunkIndex(chunk.index),
     }))
     this.#lookedMs = options.env.clock.monotonicMs()
     this.#upToMs = index?.upToMs ?? -1

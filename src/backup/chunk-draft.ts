@@ -3,12 +3,17 @@
 import { assert } from '../base/assert.ts'
 import { crc32c } from '../base/crc32c.ts'
 import type { ByteRange, ObjectBody } from '../objects/object-store.ts'
-import { encodeVersioned } from '../protocol/message.ts'
-import { type ChunkIndex, chunkIndex, type RecordPiece, type PartPlace } from './chunk-index.ts'
+import { hasTransactionalBatch } from '../records/markers.ts'
+import {
+  type ChunkIndex,
+  encodeChunkIndex,
+  type RecordPiece,
+  type PartPlace,
+} from './chunk-index.ts'
 import { objectEnd } from './object-end.ts'
 
 /** What was read of one partition at once. */
-export interface TakenPiece extends Omit<RecordPiece, 'at' | 'bytes' | 'crc'> {
+export interface TakenPiece extends Omit<RecordPiece, 'at' | 'bytes' | 'crc' | 'isTransactional'> {
   readonly topicId: string
   /** Whole batches; none where only the log start moved. */
   readonly batches: Uint8Array
@@ -21,7 +26,7 @@ interface DraftPiece {
 
 export type StatePlaces = Pick<ChunkIndex, 'metadata' | 'secrets' | 'offsets'>
 export type NewStateParts = { readonly [Part in keyof StatePlaces]?: Uint8Array } & Partial<
-  Pick<ChunkIndex, 'topicDefaults'>
+  Pick<ChunkIndex, 'topicDefaults' | 'hasShareGroups'>
 >
 
 export interface SealedChunk {
@@ -51,8 +56,12 @@ export class ChunkDraft {
     partitions.set(taken.partition, pieces)
     const last = pieces.at(-1)
     this.#bytes += batches.length
+    const isTransactional = hasTransactionalBatch(batches)
     if (last === undefined || last.piece.to !== taken.from || taken.missed > 0) {
-      pieces.push({ piece: { ...taken, crc: crc32c(batches) }, batches: [batches] })
+      pieces.push({
+        piece: { ...taken, crc: crc32c(batches), isTransactional },
+        batches: [batches],
+      })
       return
     }
     const { from, missed, crc, maxTimestampMs } = last.piece
@@ -61,6 +70,7 @@ export class ChunkDraft {
       ...{ from, missed },
       maxTimestampMs: Math.max(maxTimestampMs, taken.maxTimestampMs),
       crc: crc32c(batches, crc),
+      isTransactional: isTransactional || last.piece.isTransactional,
     }
     last.batches.push(batches)
   }
@@ -92,8 +102,13 @@ export class ChunkDraft {
       secrets: placed('secrets'),
       offsets: placed('offsets'),
     }
-    const index = { ...facts, ...parts, topics }
-    const encodedIndex = encodeVersioned(chunkIndex, chunkIndex.maxVersion, index)
+    const index = {
+      ...facts,
+      ...parts,
+      topics,
+      hasShareGroups: state.parts.hasShareGroups ?? false,
+    }
+    const encodedIndex = encodeChunkIndex(index)
     body.add(encodedIndex)
     body.add(objectEnd(encodedIndex))
     return { body, index, encodedIndex }

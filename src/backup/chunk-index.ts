@@ -1,9 +1,13 @@
 // What a chunk of a backup holds, as it says itself at its end: which records of which partitions, where in it each piece lies, and where
 // the cluster's state is. Chunks are never written anew, so this format is read for ever.
+//
+// A chunk has version 1 only if it holds something that a restore of version 0.2.0 would get wrong: transactional batches, whose aborted
+// records it would expose, or offsets of share groups. That version reads every index before it changes anything, and refuses version 1.
 
-import { type InputOf, type ValueOf, versioned } from '../protocol/message.ts'
+import { encodeVersioned, type InputOf, type ValueOf, versioned } from '../protocol/message.ts'
 import {
   array,
+  bool,
   bytes,
   field,
   int32,
@@ -13,6 +17,7 @@ import {
   struct,
   uint32,
   uuid,
+  ZERO_UUID,
 } from '../protocol/schema.ts'
 
 /** Part of a chunk, perhaps of an earlier one. */
@@ -43,11 +48,13 @@ const piece = struct([
   /** 0: only the log start moved. */
   field('bytes', uint32),
   field('crc', uint32),
+  /** It has transactional batches or markers. */
+  field('isTransactional', bool, { since: 1, default: false }),
 ])
 
 export const chunkIndex = versioned({
   name: 'ChunkIndex',
-  versions: [0, 0],
+  versions: [0, 1],
   flexibleSince: 0,
   fields: [
     field('clusterId', string),
@@ -61,6 +68,8 @@ export const chunkIndex = versioned({
     field('secrets', nullable(place)),
     field('offsets', nullable(place)),
     field('topics', array(struct([field('topicId', uuid), field('pieces', array(piece))]))),
+    /** This chunk itself stores `offsets`, and they include a share group's. */
+    field('hasShareGroups', bool, { since: 1, default: false }),
     /** See `topic-defaults.ts`. Null: unknown. Version 0.2.0 does not write the tag, and skips it when reading. */
     field(
       'topicDefaults',
@@ -76,6 +85,14 @@ export const chunkIndex = versioned({
 export type ChunkIndex = ValueOf<typeof chunkIndex>
 export type RecordPiece = ChunkIndex['topics'][number]['pieces'][number]
 export type PartPlace = NonNullable<ChunkIndex['metadata']>
+
+/** In the oldest version that can hold it. */
+export function encodeChunkIndex(index: ChunkIndex): Uint8Array {
+  const isTransactional = index.topics.some(({ pieces }) =>
+    pieces.some((one) => one.isTransactional),
+  )
+  return encodeVersioned(chunkIndex, isTransactional || index.hasShareGroups ? 1 : 0, index)
+}
 
 /** How far each partition is, so that whoever goes on need not look through all that came before. */
 const position = struct([
@@ -108,13 +125,15 @@ export const backupPage = versioned({
 export type BackupPage = ValueOf<typeof backupPage>
 export type BackupPageInput = InputOf<typeof backupPage>
 
-/** What one consumer group has committed; a chunk holds one after the other. */
+/** The committed offsets of one consumer group, or the start offsets of one share group; a chunk holds one after the other. */
 export const offsetsOfGroup = versioned({
   name: 'OffsetsOfGroup',
-  versions: [0, 0],
+  versions: [0, 1],
   flexibleSince: 0,
   fields: [
     field('group', string),
+    /** Only share groups are written in version 1. */
+    field('isShareGroup', bool, { since: 1, default: false }),
     field(
       'topics',
       array(
@@ -133,6 +152,8 @@ export const offsetsOfGroup = versioned({
               ]),
             ),
           ),
+          /** Of the topic that had the name when the offsets were read. Zero: unknown. Version 0.2.0 skips the tag. */
+          field('topicId', uuid, { tag: 0, default: ZERO_UUID }),
         ]),
       ),
     ),

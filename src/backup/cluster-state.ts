@@ -10,6 +10,7 @@ import type { MetadataRecord } from '../controller/metadata-records.ts'
 import { recordsOfSnapshot } from '../controller/metadata-snapshot.ts'
 import type { Random } from '../env/env.ts'
 import { encodeVersioned } from '../protocol/message.ts'
+import { ZERO_UUID } from '../protocol/schema.ts'
 import { SEAL_RANDOM_BYTES, type Sealer } from '../security/sealed.ts'
 import { offsetsOfGroup, type OffsetsOfGroup } from './chunk-index.ts'
 import type { NewStateParts } from './chunk-draft.ts'
@@ -37,6 +38,32 @@ export interface MetadataSource {
 /** Another cluster's secrets are not taken for this one's. */
 export const sealedFor = (clusterId: string): string => `chronik backup ${clusterId}`
 
+export interface EncodedOffsets {
+  readonly bytes: Uint8Array
+  readonly hasShareGroups: boolean
+}
+
+/** `topicIds`: by name. */
+export function encodeOffsets(
+  groups: readonly CommittedOfGroup[],
+  topicIds: ReadonlyMap<string, string>,
+): EncodedOffsets {
+  const encoded = groups.flatMap((group) => {
+    const topics = group.topics.map((one) => ({
+      ...one,
+      topicId: topicIds.get(one.name) ?? ZERO_UUID,
+    }))
+    const bytes = encodeVersioned(offsetsOfGroup, group.isShareGroup ? 1 : 0, { ...group, topics })
+    const length = new Uint8Array(LENGTH_BYTES)
+    new DataView(length.buffer).setUint32(0, bytes.length)
+    return [length, bytes]
+  })
+  return {
+    bytes: new Uint8Array(Buffer.concat(encoded)),
+    hasShareGroups: groups.some(({ isShareGroup }) => isShareGroup),
+  }
+}
+
 export class StateParts {
   readonly #sealer: Sealer | undefined
   readonly #random: Random
@@ -60,17 +87,10 @@ export class StateParts {
     this.#parts.secrets = this.#sealer.seal(secret, sealedFor(clusterId), random)
   }
 
-  /** Returns how many bytes they take. */
-  takeOffsets(groups: readonly CommittedOfGroup[]): number {
-    const encoded = groups.flatMap((group) => {
-      const bytes = encodeVersioned(offsetsOfGroup, offsetsOfGroup.maxVersion, group)
-      const length = new Uint8Array(LENGTH_BYTES)
-      new DataView(length.buffer).setUint32(0, bytes.length)
-      return [length, bytes]
-    })
-    const offsets = new Uint8Array(Buffer.concat(encoded))
-    if (this.#isNew('offsets', offsets)) this.#parts.offsets = offsets
-    return offsets.length
+  takeOffsets({ bytes, hasShareGroups }: EncodedOffsets): void {
+    if (!this.#isNew('offsets', bytes)) return
+    this.#parts.offsets = bytes
+    this.#parts.hasShareGroups = hasShareGroups
   }
 
   /** Null: they are unknown. */

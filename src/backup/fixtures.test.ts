@@ -11,10 +11,25 @@ import { encodeMetadataSnapshot } from '../controller/metadata-snapshot.ts'
 import { applyRecord, EMPTY_METADATA } from '../controller/metadata-state.ts'
 import { nodeEnv } from '../env/node/node-env.ts'
 import { DirectoryStore } from '../objects/directory-store.ts'
+import type { ObjectStore } from '../objects/object-store.ts'
+import { peekVersion } from '../protocol/message.ts'
+import { ZERO_UUID } from '../protocol/schema.ts'
+import { ATTRIBUTES_AT, CONTROL_BIT, putInt16, TRANSACTIONAL_BIT } from '../records/batch-header.ts'
+import { setProducer } from '../records/rewrite.ts'
 import { Sealer } from '../security/sealed.ts'
-import { StateParts } from './cluster-state.ts'
+import type { TakenPiece } from './chunk-draft.ts'
+import { encodeOffsets, StateParts } from './cluster-state.ts'
+import { indexIn } from './object-end.ts'
 import { OpenBackup } from './open-backup.ts'
-import { openWriter, pieceOf, TOPIC_ID, writeChunk, writerEnv } from './testing/written-backup.ts'
+import { MemoryStore } from './testing/memory-store.ts'
+import {
+  collected,
+  openWriter,
+  pieceOf,
+  TOPIC_ID,
+  writeChunk,
+  writerEnv,
+} from './testing/written-backup.ts'
 import { verifyBackup } from './verify.ts'
 
 const fixtureOf = (name: string): string => join(import.meta.dirname, 'fixtures', name)
@@ -39,9 +54,11 @@ const RECORDS: readonly MetadataRecord[] = [
 const GROUPS = [
   {
     group: 'billing',
+    isShareGroup: false,
     topics: [
       {
         name: 'orders',
+        topicId: ZERO_UUID,
         partitions: [{ partition: 1, offset: 7, leaderEpoch: 3, metadata: 'noted' }],
       },
     ],
@@ -50,9 +67,26 @@ const GROUPS = [
 
 const DEFAULTS: ReadonlyMap<string, string> = new Map([['retention.ms', '-1']])
 
-async function write(directory: string): Promise<void> {
-  mkdirSync(directory, { recursive: true })
-  const store = new DirectoryStore(directory, nodeEnv())
+const SHARE_GROUP = {
+  group: 'workers',
+  isShareGroup: true,
+  topics: [
+    {
+      ...{ name: 'orders', topicId: TOPIC_ID },
+      partitions: [{ partition: 0, offset: 4, leaderEpoch: 3, metadata: null }],
+    },
+  ],
+}
+
+/** One offset of partition 0. The backup looks only at a batch's header. */
+function transactional(offset: number, producerId: number, bits = 0): TakenPiece {
+  const piece = pieceOf(offset, offset + 1)
+  putInt16(piece.batches, ATTRIBUTES_AT, TRANSACTIONAL_BIT | bits)
+  setProducer(piece.batches, 0, { producerId, producerEpoch: 0, baseSequence: 0 })
+  return piece
+}
+
+async function write(store: ObjectStore): Promise<void> {
   const env = writerEnv()
   const state = RECORDS.reduce(applyRecord, EMPTY_METADATA)
   const parts = new StateParts(new Sealer(KEY), env.random)
@@ -61,7 +95,7 @@ async function write(directory: string): Promise<void> {
     open: encodeMetadataSnapshot(state, 'open'),
     secret: encodeMetadataSnapshot(state, 'secret'),
   })
-  parts.takeOffsets(GROUPS)
+  parts.takeOffsets(encodeOffsets(GROUPS, new Map()))
   parts.takeTopicDefaults(DEFAULTS)
   const writer = await openWriter(store, { env, pageChunks: 2, clusterId: CLUSTER_ID })
   await writeChunk(writer, [pieceOf(0, 4), pieceOf(5, 9, { partition: 1, logStart: 5 })], {
@@ -69,6 +103,12 @@ async function write(directory: string): Promise<void> {
   })
   await writeChunk(writer, [pieceOf(4, 5)])
   await writeChunk(writer, [pieceOf(9, 10, { partition: 1, logStart: 7 })], { upToMs: 5 })
+  const ended = [transactional(5, 7), transactional(6, 8), transactional(7, 7, CONTROL_BIT)]
+  // The next writer has to put the chunk into a page in the version that it has.
+  await writeChunk(await openWriter(store, { env }), ended, { upToMs: 6 })
+  parts.takeOffsets(encodeOffsets([SHARE_GROUP], new Map([['orders', TOPIC_ID]])))
+  const next = await openWriter(store, { env, pageChunks: 2 })
+  await writeChunk(next, [], { parts: parts.give(), upToMs: 7 })
 }
 
 const wanted = process.env['CHRONIK_WRITE_FIXTURE'] ?? ''
@@ -76,7 +116,8 @@ if (wanted.startsWith('backup-')) {
   test(`write the fixture ${wanted}`, () => {
     const directory = fixtureOf(wanted)
     assert.ok(!existsSync(directory), `${directory} is there, and fixtures never change`)
-    return write(directory)
+    mkdirSync(directory, { recursive: true })
+    return write(new DirectoryStore(directory, nodeEnv()))
   })
 }
 
@@ -108,3 +149,22 @@ for (const name of ['backup-v0', 'backup-v0-topic-defaults']) {
     ])
   })
 }
+
+test('the fixture backup-v1 is read, with its transactions and its share group', async () => {
+  const written = new MemoryStore()
+  await write(written)
+  for (const store of [new DirectoryStore(fixtureOf('backup-v1'), nodeEnv()), written]) {
+    const backup = (await OpenBackup.open(store, { backup: 'test' }))!
+    const { problems, openTransactions } = await verifyBackup(store, backup, {})
+    assert.deepEqual([problems, openTransactions], [[], 1])
+    assert.deepEqual(await collected(backup.committedOffsets()), [SHARE_GROUP])
+    const [first] = (await backup.pieces('all')).values()
+    const marked = first?.pieces.map(({ isTransactional }) => isTransactional)
+    assert.deepEqual(marked, [false, false, true])
+    const versions: number[] = []
+    for await (const { object } of backup.chunks()) {
+      versions.push(peekVersion(indexIn(await store.get(object), object)))
+    }
+    assert.deepEqual(versions, [0, 0, 0, 1, 1], 'only what version 0.2.0 must refuse has version 1')
+  }
+})

@@ -21,7 +21,7 @@ const METADATA_SEARCHED_MAX = 500
 /** Records that lie one after the other in an object. */
 export interface PlacedPiece extends Pick<
   RecordPiece,
-  'from' | 'to' | 'at' | 'bytes' | 'crc' | 'maxTimestampMs'
+  'from' | 'to' | 'at' | 'bytes' | 'crc' | 'maxTimestampMs' | 'isTransactional'
 > {
   /** The name of the object. */
   readonly object: string
@@ -202,7 +202,7 @@ class Gathered {
 
   /** `previousMs`: when the chunk before this one was written. Throws ObjectStoreError. */
   add(added: RecordPiece, object: string, previousMs: number): void {
-    const { from, to, at, bytes, crc, maxTimestampMs, logStart, missed } = added
+    const { from, to, at, bytes, crc, maxTimestampMs, isTransactional, logStart, missed } = added
     // A restore would turn such a gap into empty batches without a word.
     if (from > Math.max(this.#next + missed, logStart)) {
       const gap = `offsets ${this.#next} to ${from - 1} of ${this.#topicId}-${this.#partition}`
@@ -214,7 +214,8 @@ class Gathered {
         .filter((piece) => piece.from < from)
         .map((piece) => (piece.to > from ? { ...piece, to: from } : piece))
     }
-    if (bytes > 0) this.#pieces.push({ from, to, at, bytes, crc, maxTimestampMs, object })
+    if (bytes > 0)
+      this.#pieces.push({ from, to, at, bytes, crc, maxTimestampMs, isTransactional, object })
     this.#next = to
     this.#logStart = logStart
   }

@@ -1,12 +1,14 @@
 // Reads all of a backup back: whether every byte is what was written, and whether any offset is missing between what it holds.
 
 import { crc32c } from '../base/crc32c.ts'
+import { placeKey } from '../client/fetch-session.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import { type Sealer, WrongKey } from '../security/sealed.ts'
 import type { KnownChunk } from './chain.ts'
 import type { RecordPiece } from './chunk-index.ts'
 import { isBackupDamage } from './object-end.ts'
 import { type OpenBackup, readRange } from './open-backup.ts'
+import { OpenTransactions } from './open-transactions.ts'
 import { Positions } from './positions.ts'
 
 /** What is read at once. */
@@ -25,6 +27,8 @@ export interface Verified {
   readonly isWrongKey: boolean
   /** Offsets that were deleted in the cluster before the backup had read them. */
   readonly missed: number
+  /** Transactions that have records but no marker in some partition: a restore aborts them there. */
+  readonly openTransactions: number
   /** What is not as it was written, for a person. */
   readonly problems: readonly string[]
 }
@@ -55,15 +59,17 @@ export async function verifyBackup(
     waiting.push(chunk)
   }
   await readWaiting()
-  const state = await stateOf(backup, sealer, problems)
+  const { places, ...state } = await stateOf(backup, sealer, problems)
+  const openTransactions = check.transactions.countIn(places)
   const { chunks, recordBytes, missed, partitions } = check
-  return { chunks, recordBytes, missed, partitions, ...state, problems }
+  return { chunks, recordBytes, missed, partitions, openTransactions, ...state, problems }
 }
 
 class ChunkCheck {
   readonly #problems: string[]
   readonly #positions = new Positions()
   readonly #partitions = new Set<string>()
+  readonly transactions = new OpenTransactions()
   chunks = 0
   recordBytes = 0
   missed = 0
@@ -85,7 +91,8 @@ class ChunkCheck {
         this.#partitions.add(`${topicId}-${partition}`)
         this.missed += missed
         this.recordBytes += bytes
-        const isWhole = content === undefined || crc32c(content.subarray(at, at + bytes)) === crc
+        const batches = content?.subarray(at, at + bytes)
+        const isWhole = batches === undefined || crc32c(batches) === crc
         if (!isWhole) this.#problems.push(`${object}: ${offsetsOf(topicId, piece)} are damaged`)
         // The first piece begins with the log. One that begins before the end of the last one takes its place.
         const known = this.#positions.of(topicId, partition)?.next
@@ -94,6 +101,9 @@ class ChunkCheck {
           const gap = `${expected} to ${from - 1}`
           this.#problems.push(`${object}: offsets ${gap} of ${topicId}-${partition} are missing`)
         }
+        const place = placeKey({ topicId, partition })
+        if (from !== known || logStart >= from) this.transactions.forget(place)
+        if (batches !== undefined && isWhole) this.transactions.add(place, batches)
         this.#positions.add({ topics: [{ topicId, pieces: [piece] }] })
       }
     }
@@ -116,16 +126,26 @@ async function contentOf(
   }
 }
 
+interface ClusterState extends Pick<Verified, 'topics' | 'groups' | 'users' | 'isWrongKey'> {
+  /** The `placeKey` of each partition whose topic has not been deleted. */
+  readonly places: readonly string[]
+}
+
 async function stateOf(
   backup: OpenBackup,
   sealer: Sealer | undefined,
   problems: string[],
-): Promise<Pick<Verified, 'topics' | 'groups' | 'users' | 'isWrongKey'>> {
+): Promise<ClusterState> {
   let [topics, groups] = [0, 0]
   let users: number | undefined
   let isWrongKey = false
+  let places: readonly string[] = []
   try {
-    topics = (await backup.metadata()).topics.size
+    const all = [...(await backup.metadata()).topics.values()]
+    topics = all.length
+    places = all.flatMap(({ id: topicId, partitions }) =>
+      partitions.map(({ index: partition }) => placeKey({ topicId, partition })),
+    )
     for await (const _ of backup.committedOffsets()) groups += 1
     // Last, so that a wrong key leaves nothing else unchecked.
     if (sealer !== undefined && backup.hasSecrets)
@@ -134,7 +154,7 @@ async function stateOf(
     isWrongKey = error instanceof WrongKey
     problems.push(error instanceof WrongKey ? error.message : problemOf(error))
   }
-  return { topics, groups, users, isWrongKey }
+  return { topics, groups, users, isWrongKey, places }
 }
 
 function problemOf(error: unknown): string {

@@ -2,6 +2,7 @@
 
 import { formatLocalTime } from '../env/node/dates.ts'
 import type { ChosenTopic } from '../restore/chosen-topics.ts'
+import type { AbortedAtRestore } from '../restore/finish-topic.ts'
 import type { PlanWarning } from '../restore/plan-warnings.ts'
 import { remedyFor, type RestorePlan } from '../restore/restore-plan.ts'
 import type { RestoredCluster } from '../restore/restore-run.ts'
@@ -9,6 +10,7 @@ import { bytesText, plural } from './amounts.ts'
 
 /** In one warning about many topics. */
 const NAMES_SHOWN = 10
+const ABORTED_SHOWN = 1000
 
 export function planText(plan: RestorePlan, leftOut: readonly string[]): string {
   const { missing, begun, complete, bytes } = plan
@@ -19,6 +21,9 @@ export function planText(plan: RestorePlan, leftOut: readonly string[]): string 
     ...begun.map(({ name }) => `${name}: resumes an earlier restore`),
     ...complete.map(({ name }) => `${name}: restored by an earlier run`),
     `${bytesText(size)} in ${plural(topics.length, 'topic')}`,
+    ...(plan.hasTransactions
+      ? ['transactions that are open at the end of the backup will be aborted, and listed']
+      : []),
     ...[...plan.leftOut, ...leftOut].map((what) => `left out: ${what}`),
     ...warningLines(plan),
   ])
@@ -60,7 +65,7 @@ export function summaryText(
           `users      ${settings.users}`,
           `ACLs       ${settings.accessRules}`,
           `quotas     ${settings.quotas}`,
-          `configs    ${settings.configs} cluster-wide`,
+          `configs    ${settings.configs} cluster-wide${restored.groupConfigs === 0 ? '' : `, ${restored.groupConfigs} of groups`}`,
         ]),
     ...Array.from(changed, ([how, some]) => `replicas   ${how} for ${namesOf(some.map(nameOf))}`),
     ...(pinned.length === 0
@@ -70,7 +75,23 @@ export function summaryText(
         ]),
     ...[...restored.leftOut, ...leftOut].map((what) => `left out: ${what}`),
     ...warningLines({ warnings: plan.warnings, skipped: restored.skipped }),
+    ...abortedLines(restored.aborted),
   ])
+}
+
+export function abortedLines(aborted: readonly AbortedAtRestore[]): string[] {
+  if (aborted.length === 0) return []
+  const more = aborted.length - ABORTED_SHOWN
+  return [
+    'warning: these transactions were open at the end of the backup and are aborted; other partitions may have them as committed:',
+    ...aborted
+      .slice(0, ABORTED_SHOWN)
+      .map(
+        ({ topic, partition, producerId, firstOffset }) =>
+          `  ${topic}-${partition}: producer ${producerId}, from offset ${firstOffset}`,
+      ),
+    ...(more > 0 ? [`  and ${more} more, which the nodes log`] : []),
+  ]
 }
 
 function warningLines({ warnings, skipped }: Pick<RestorePlan, 'warnings' | 'skipped'>): string[] {

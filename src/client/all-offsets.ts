@@ -1,6 +1,7 @@
-// What all groups of a cluster have committed, from the nodes that coordinate them.
+// The committed offsets of all consumer groups of a cluster and the start offsets of its share groups, from their coordinators.
 
 import { describeCluster } from '../protocol/messages/describe-cluster.ts'
+import { describeShareGroupOffsets } from '../protocol/messages/describe-share-group-offsets.ts'
 import { offsetFetch } from '../protocol/messages/offset-fetch.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { unlessSlow } from './client-env.ts'
@@ -8,10 +9,12 @@ import { AclOperation } from '../security/rights.ts'
 import { ClientError, KafkaError, RequestError, throwIfError } from './client-error.ts'
 import type { Cluster, NodeInfo } from './cluster.ts'
 import type { BrokerConnection } from './connection.ts'
-import { type GroupsOfNode, groupsOfNode, isComplete } from './group-list.ts'
+import { type GroupsOfNode, groupsOfNode, isComplete, type ListedGroup } from './group-list.ts'
 
 export interface CommittedOfGroup {
   readonly group: string
+  /** Its offsets are start offsets. */
+  readonly isShareGroup: boolean
   readonly topics: readonly {
     readonly name: string
     readonly partitions: readonly {
@@ -60,11 +63,16 @@ async function committedAt(
   const list = await groupsOfNode(connection, node.id)
   const committed: CommittedOfGroup[] = []
   for (let i = 0; i < list.groups.length; i += GROUPS_AT_ONCE) {
-    const some = list.groups.slice(i, i + GROUPS_AT_ONCE).map(({ groupId }) => groupId)
-    committed.push(...(await committedBy(connection, some)))
+    const some = list.groups.slice(i, i + GROUPS_AT_ONCE)
+    const shared = some.filter(isShareGroup).map(({ groupId }) => groupId)
+    const others = some.filter((group) => !isShareGroup(group)).map(({ groupId }) => groupId)
+    if (shared.length > 0) committed.push(...(await startOffsetsOf(connection, shared)))
+    if (others.length > 0) committed.push(...(await committedBy(connection, others)))
   }
   return { list, committed }
 }
+
+const isShareGroup = ({ type }: ListedGroup): boolean => type === 'share'
 
 /** Whoever may not describe the cluster is told of those groups alone that it may describe, and not that there are others. */
 async function checkSeesAll(connection: BrokerConnection): Promise<void> {
@@ -94,10 +102,11 @@ async function committedBy(
     () => ({ groups: groupIds.map((groupId) => ({ groupId, topics: null })) }),
     { versionMax: VERSION_MAX },
   )
-  return groups.map(({ groupId: group, topics, errorCode }) => {
+  return groups.filter(stillExists).map(({ groupId: group, topics, errorCode }) => {
     throwIfError(errorCode, `offsets of group ${group}`)
     return {
       group,
+      isShareGroup: false,
       topics: topics.map(({ name, partitions }) => ({
         name,
         partitions: partitions
@@ -112,3 +121,34 @@ async function committedBy(
     }
   })
 }
+
+async function startOffsetsOf(
+  connection: BrokerConnection,
+  groupIds: readonly string[],
+): Promise<CommittedOfGroup[]> {
+  const { groups } = await connection.request(describeShareGroupOffsets, () => ({
+    groups: groupIds.map((groupId) => ({ groupId, topics: null })),
+  }))
+  return groups.filter(stillExists).map(({ groupId: group, topics, errorCode, errorMessage }) => {
+    throwIfError(errorCode, `offsets of share group ${group}`, errorMessage)
+    return {
+      group,
+      isShareGroup: true,
+      topics: topics.map(({ topicName: name, partitions }) => ({
+        name,
+        partitions: partitions.filter(stillExists).flatMap((one) => {
+          const { partitionIndex: partition, startOffset: offset, leaderEpoch } = one
+          const context = `offset of share group ${group} in ${name}-${partition}`
+          throwIfError(one.errorCode, context, one.errorMessage)
+          return offset < 0 ? [] : [{ partition, offset, leaderEpoch, metadata: null }]
+        }),
+      })),
+    }
+  })
+}
+
+/** A group or a topic may be deleted between two requests. */
+const stillExists = ({ errorCode }: { readonly errorCode: number }): boolean =>
+  errorCode !== ErrorCode.GROUP_ID_NOT_FOUND &&
+  errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION &&
+  errorCode !== ErrorCode.UNKNOWN_TOPIC_ID

@@ -25,7 +25,7 @@ interface Given {
 function partitionOf(given: readonly Given[], { logStart = 0, next = 0 } = {}): FilledPartition {
   const pieces = given.map(({ from, to, batches }) => {
     const bytes = Buffer.concat(batches)
-    const place = { object: 'a chunk', at: 0, crc: 0, maxTimestampMs: 0 }
+    const place = { object: 'a chunk', at: 0, crc: 0, maxTimestampMs: 0, isTransactional: false }
     return { piece: { ...place, from, to, bytes: bytes.length }, bytes }
   })
   const end = Math.max(next, given.at(-1)?.to ?? 0)

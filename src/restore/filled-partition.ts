@@ -5,6 +5,7 @@ import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import type { PartitionPieces, PlacedPiece } from '../backup/open-backup.ts'
 import { baseOffsetAt, nextOffsetAt, wholeBatchBytesAt } from '../records/batch-header.ts'
 import { FILLER_OFFSETS_MAX, fillerBatch, isFillerAt } from '../records/filler.ts'
+import { hasTransactionalBatch } from '../records/markers.ts'
 import { hasLiveProducerIdAt, retireProducerIds } from '../records/retired-producer-ids.ts'
 
 /** Fillers that are made at once, where a log began far above 0. */
@@ -36,6 +37,7 @@ export class FilledPartition {
   readonly #read: ReadPiece[] = []
   #next = 0
   #isRead = false
+  #isTransactional: boolean
 
   constructor(
     of: { readonly topic: string; readonly partition: number },
@@ -44,6 +46,12 @@ export class FilledPartition {
     this.topic = of.topic
     this.partition = of.partition
     this.#pieces = pieces
+    this.#isTransactional = pieces?.pieces.some((piece) => piece.isTransactional) ?? false
+  }
+
+  /** The backup's index says that it has transactional batches, or one was read. */
+  get isTransactional(): boolean {
+    return this.#isTransactional
   }
 
   /** The log has everything below. */
@@ -70,6 +78,7 @@ export class FilledPartition {
 
   /** Pieces come in their order. */
   take(piece: PlacedPiece, bytes: Uint8Array): void {
+    this.#isTransactional ||= hasTransactionalBatch(bytes)
     this.#read.push({ piece, bytes, at: 0 })
   }
 

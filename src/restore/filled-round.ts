@@ -1,6 +1,7 @@
 // Some topics that are filled at the same time: read, sent to their leaders, checked, and given free one by one.
 
 import type { OpenBackup } from '../backup/open-backup.ts'
+import { Level } from '../base/format-level.ts'
 import { placeKey } from '../client/fetch-session.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { findOffsets } from '../client/partition-offsets.ts'
@@ -8,19 +9,22 @@ import { retrying } from '../client/retrying.ts'
 import { Limiter } from '../env/limiter.ts'
 import type { ChosenTopic } from './chosen-topics.ts'
 import { FilledPartition } from './filled-partition.ts'
-import { type FilledTopic, finishTopic } from './finish-topic.ts'
+import { type AbortedAtRestore, type FilledTopic, finishTopic } from './finish-topic.ts'
 import type { GroupPositions } from './group-positions.ts'
 import { PieceReader, type PieceReaderOptions } from './piece-reader.ts'
 import { RecordSender } from './record-sender.ts'
+import { levelProblems, LevelTooLow, transactionsIn } from './required-level.ts'
 
 const FINISHED_AT_ONCE = 8
 
 export interface RoundOptions extends PieceReaderOptions {
   readonly cluster: Cluster
   readonly positions: GroupPositions
+  /** The cluster's feature level. */
+  readonly level: number
   /** So many bytes of the backup are in the cluster. */
   onBytes(bytes: number): void
-  onTopic(): void
+  onTopic(aborted: readonly AbortedAtRestore[]): void
   onDelay(reason: string): void
 }
 
@@ -80,7 +84,7 @@ export class FilledRound {
       const names = new Set([...begun].map(({ name }) => name))
       await this.#findEnds(all.filter(({ topic }) => names.has(topic)))
       this.#reader
-        .read(all, (partition) => this.#sender.wake(partition))
+        .read(all, (partition) => this.#send(partition))
         .catch((error: unknown) => this.end(error))
       await this.#over.promise
     } finally {
@@ -91,6 +95,16 @@ export class FilledRound {
 
   end(reason: unknown): void {
     this.#over.reject(reason)
+  }
+
+  /** A backup process of version 0.2.0 that outlived its cluster's upgrade has not marked transactional pieces, so the plan missed them. */
+  #send(partition: FilledPartition): void {
+    const { level } = this.#options
+    if (level < Level.TRANSACTIONS && partition.isTransactional) {
+      this.#sender.close()
+      throw new LevelTooLow(levelProblems([transactionsIn(partition.topic)], level).join('\n'))
+    }
+    this.#sender.wake(partition)
   }
 
   async #findEnds(partitions: readonly FilledPartition[]): Promise<void> {
@@ -115,8 +129,7 @@ export class FilledRound {
   async #finish(topic: TopicOfRound): Promise<void> {
     const { cluster, positions, onTopic } = this.#options
     try {
-      await finishTopic(cluster, topic, positions)
-      onTopic()
+      onTopic(await finishTopic(cluster, topic, positions))
       this.#unfinished -= 1
       if (this.#unfinished === 0) this.#over.resolve()
     } catch (error) {

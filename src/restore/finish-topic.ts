@@ -1,9 +1,11 @@
-// The end of a topic's restore: its logs begin where they did, what their leaders say is compared with the backup, groups get their
-// positions, and then everybody may write to it.
+// The end of a topic's restore: its log start offsets are set, its offsets are compared with the backup, groups get their offsets, and the
+// topic is released to clients. The leaders then abort the transactions that the backup left open.
 
+import { RETIRED_PRODUCER_IDS_FROM } from '../base/producer-id-leap.ts'
 import { deleteRecordsBefore } from '../client/admin-topics.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { findOffsets } from '../client/partition-offsets.ts'
+import { findProducers } from '../client/transactions/admin-transactions.ts'
 import type { FilledPartition } from './filled-partition.ts'
 import type { GroupPositions } from './group-positions.ts'
 import { findMade, giveFree } from './made-topics.ts'
@@ -19,12 +21,21 @@ export interface FilledTopic {
   readonly partitions: readonly FilledPartition[]
 }
 
-/** Can be done again. Throws DifferentTopic, KafkaError, RequestError. */
+/** A transaction that has records but no marker in this partition of the backup. */
+export interface AbortedAtRestore {
+  readonly topic: string
+  readonly partition: number
+  /** As in the cluster that was backed up. */
+  readonly producerId: number
+  readonly firstOffset: number
+}
+
+/** Idempotent. Returns the transactions that the release aborts. Throws DifferentTopic, KafkaError, RequestError. */
 export async function finishTopic(
   cluster: Cluster,
   { name, formerId, partitions }: FilledTopic,
   positions: GroupPositions,
-): Promise<void> {
+): Promise<readonly AbortedAtRestore[]> {
   // What follows deletes records and overwrites offsets by topic name, so the name must still belong to this restore.
   const made = (await findMade(cluster, [name])).get(name)
   if (made !== undefined && (made.formerId !== formerId || !made.isRestoring)) {
@@ -55,5 +66,24 @@ export async function finishTopic(
     name,
     partitions.map(({ end }) => end),
   )
+  const open = await openTransactionsIn(cluster, partitions)
   await giveFree(cluster, name)
+  return open
+}
+
+async function openTransactionsIn(
+  cluster: Cluster,
+  partitions: readonly FilledPartition[],
+): Promise<readonly AbortedAtRestore[]> {
+  const asked = partitions
+    .filter(({ isTransactional }) => isTransactional)
+    .map(({ topic, partition }) => ({ topic, partition }))
+  if (asked.length === 0) return []
+  return (await findProducers(cluster, asked))
+    .flatMap(({ topic, partition, producerId, openSince: firstOffset }) =>
+      firstOffset === null
+        ? []
+        : [{ topic, partition, producerId: producerId % RETIRED_PRODUCER_IDS_FROM, firstOffset }],
+    )
+    .toSorted((a, b) => a.partition - b.partition || a.firstOffset - b.firstOffset)
 }

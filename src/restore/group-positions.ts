@@ -1,61 +1,83 @@
-// What consumer groups had committed, given back topic by topic once its records are there.
+// Restores the committed offsets of consumer groups and the start offsets of share groups, topic by topic once its records are there.
 
+import type { OffsetsOfGroup } from '../backup/chunk-index.ts'
 import type { OpenBackup } from '../backup/open-backup.ts'
 import { KafkaError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { Coordinator } from '../client/coordinator.ts'
 import { commitOffsets, NO_MEMBER } from '../client/group-offsets.ts'
+import { resetShareOffsets } from '../client/share/admin-share-offsets.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import { ZERO_UUID } from '../protocol/schema.ts'
+import type { ChosenTopic } from './chosen-topics.ts'
 
-interface Committed {
-  readonly partition: number
-  readonly offset: number
-  readonly metadata: string | null
+/** One group's offsets in one topic. */
+interface TopicOffsets extends Pick<OffsetsOfGroup, 'group' | 'isShareGroup'> {
+  /** The name that it is restored under. */
+  readonly topic: string
+  readonly partitions: OffsetsOfGroup['topics'][number]['partitions']
+}
+
+type RestoredTopic = Pick<ChosenTopic, 'name' | 'formerName' | 'formerId'>
+
+/** Errors that leave out one group and do not fail the restore, with the end of a sentence about the group. */
+const REFUSALS: ReadonlyMap<number, string> = new Map([
+  [ErrorCode.UNKNOWN_MEMBER_ID, 'has active members'],
+  [ErrorCode.NON_EMPTY_GROUP, 'has active members'],
+  [ErrorCode.GROUP_ID_NOT_FOUND, 'is another type of group in this cluster'],
+])
+
+/** Throws ObjectStoreError. */
+export async function* offsetsOfTopics(
+  backup: Pick<OpenBackup, 'committedOffsets'>,
+  restored: readonly RestoredTopic[],
+): AsyncGenerator<TopicOffsets> {
+  const byFormerName = new Map(restored.map((topic) => [topic.formerName, topic]))
+  for await (const { group, isShareGroup, topics } of backup.committedOffsets()) {
+    for (const { name, topicId, partitions } of topics) {
+      const topic = byFormerName.get(name)
+      if (topic === undefined || partitions.length === 0) continue
+      // The offsets are older than the metadata, and may be those of a deleted topic with the same name.
+      if (topicId !== ZERO_UUID && topicId !== topic.formerId) continue
+      yield { group, isShareGroup, topic: topic.name, partitions }
+    }
+  }
 }
 
 export class GroupPositions {
   readonly #cluster: Cluster
-  /** By topic, then by group. */
-  readonly #topics: ReadonlyMap<string, ReadonlyMap<string, readonly Committed[]>>
+  readonly #byTopic: ReadonlyMap<string, readonly TopicOffsets[]>
   readonly #coordinators = new Map<string, Coordinator>()
   readonly #restored = new Set<string>()
-  /** Groups whose members were faster. */
-  readonly refused = new Set<string>()
+  /** Groups whose offsets the cluster refused, with the reason as the end of a sentence about the group. */
+  readonly refused = new Map<string, string>()
 
-  private constructor(cluster: Cluster, topics: Map<string, Map<string, readonly Committed[]>>) {
+  private constructor(cluster: Cluster, offsets: readonly TopicOffsets[]) {
     this.#cluster = cluster
-    this.#topics = topics
+    this.#byTopic = Map.groupBy(offsets, ({ topic }) => topic)
   }
 
-  /** `names`: of the restored topics, by their names in the backup. */
   static async of(
     backup: Pick<OpenBackup, 'committedOffsets'>,
     cluster: Cluster,
-    names: ReadonlyMap<string, string>,
+    topics: readonly RestoredTopic[],
   ): Promise<GroupPositions> {
-    const byTopic = new Map<string, Map<string, readonly Committed[]>>()
-    for await (const { group, topics } of backup.committedOffsets()) {
-      for (const { name: formerName, partitions } of topics) {
-        const name = names.get(formerName)
-        if (name === undefined || partitions.length === 0) continue
-        const groups = byTopic.get(name) ?? new Map<string, readonly Committed[]>()
-        byTopic.set(name, groups)
-        groups.set(group, partitions)
-      }
-    }
-    return new GroupPositions(cluster, byTopic)
+    const offsets: TopicOffsets[] = []
+    for await (const one of offsetsOfTopics(backup, topics)) offsets.push(one)
+    return new GroupPositions(cluster, offsets)
   }
 
-  /** Groups that got theirs. */
+  /** The number of groups whose offsets were restored. */
   get restored(): number {
     return this.#restored.size
   }
 
-  /** `ends`: of the topic's logs. Throws KafkaError, RequestError. */
+  /** `ends`: the log end offsets of the topic's partitions. Throws KafkaError, RequestError. */
   async restore(topic: string, ends: readonly number[]): Promise<void> {
-    for (const [group, committed] of this.#topics.get(topic) ?? []) {
-      // The epochs are those of another cluster, so none is given. A group may have been further than the records of the backup are: beyond
-      // the end it would be sent to the beginning.
-      const offsets = committed.map(({ partition, offset, metadata }) => ({
+    for (const { group, isShareGroup, partitions } of this.#byTopic.get(topic) ?? []) {
+      // The leader epochs are another cluster's, so none is sent. An offset beyond the log end, which backups of version 0.2.0 can have,
+      // would reset the group.
+      const offsets = partitions.map(({ partition, offset, metadata }) => ({
         ...{ topic, partition, metadata },
         offset: Math.min(offset, ends[partition] ?? 0),
       }))
@@ -63,11 +85,13 @@ export class GroupPositions {
       this.#coordinators.set(group, coordinator)
       try {
         const { requestTimeoutMs } = this.#cluster
-        await commitOffsets(coordinator, group, offsets, NO_MEMBER, requestTimeoutMs)
+        if (isShareGroup) await resetShareOffsets(this.#cluster, group, offsets)
+        else await commitOffsets(coordinator, group, offsets, NO_MEMBER, requestTimeoutMs)
         this.#restored.add(group)
       } catch (error) {
-        if (!(error instanceof KafkaError) || error.error !== 'UNKNOWN_MEMBER_ID') throw error
-        this.refused.add(group)
+        const reason = error instanceof KafkaError ? REFUSALS.get(error.code) : undefined
+        if (reason === undefined) throw error
+        this.refused.set(group, reason)
       }
     }
   }

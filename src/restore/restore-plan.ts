@@ -2,6 +2,7 @@
 // would refuse.
 
 import type { OpenBackup } from '../backup/open-backup.ts'
+import { Level } from '../base/format-level.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { retrying } from '../client/retrying.ts'
 import type { MetadataState } from '../controller/metadata-state.ts'
@@ -16,6 +17,7 @@ import {
 import { EffectiveConfigs } from './effective-configs.ts'
 import { findMade, makeTopics } from './made-topics.ts'
 import { type PlanWarning, warningsOf } from './plan-warnings.ts'
+import { levelOfCluster, levelProblems, requirementsOf } from './required-level.ts'
 import { type RecordBytes, recordBytes } from './topic-rounds.ts'
 
 /** Nothing was changed, for these reasons. */
@@ -40,6 +42,10 @@ export interface RestorePlan {
   readonly skipped: readonly ChosenTopic[]
   /** The cluster has topics that this restore did not create. */
   readonly isInUse: boolean
+  /** The cluster's feature level. */
+  readonly level: number
+  /** Some topic to be restored has transactional records. */
+  readonly hasTransactions: boolean
   readonly effective: EffectiveConfigs
   readonly bytes: RecordBytes
   readonly warnings: readonly PlanWarning[]
@@ -76,7 +82,11 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
   // A topic that was asked for by name is not skipped, unless an earlier run completed it and was interrupted while tidying up.
   const isTidying = complete.length > 0 && begun.length === 0 && wanted.length === 0
   const maySkip = options.topics === undefined ? hasWork : isTidying
+  const level = await levelOfCluster(cluster)
+  const groupConfigs = options.topics === undefined ? metadata.groupConfigs.size : 0
+  const requirements = await requirementsOf(backup, [...begun, ...wanted], groupConfigs)
   const reasons = [
+    ...levelProblems(requirements, level),
     ...conflicts,
     ...(maySkip
       ? []
@@ -90,7 +100,18 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
   const warnings = await warningsOf({ backup, missing, effective, nodes, nowMs })
   const bytes = await recordBytes(backup)
   const topics = { missing, begun, complete, skipped }
-  return { metadata, ...topics, isInUse, effective, bytes, warnings, leftOut }
+  const hasTransactions = requirements.some((one) => one.level === Level.TRANSACTIONS)
+  return {
+    metadata,
+    ...topics,
+    isInUse,
+    level,
+    hasTransactions,
+    effective,
+    bytes,
+    warnings,
+    leftOut,
+  }
 }
 
 /** What an operator can do about a topic whose name is taken. */

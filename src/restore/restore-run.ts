@@ -16,6 +16,8 @@ import {
 } from './cluster-settings.ts'
 import { EffectiveConfigs } from './effective-configs.ts'
 import { FilledRound } from './filled-round.ts'
+import type { AbortedAtRestore } from './finish-topic.ts'
+import { restoreGroupConfigs } from './group-configs.ts'
 import { GroupPositions } from './group-positions.ts'
 import { forgetOrigins, makeTopics } from './made-topics.ts'
 import { planRestore, type RestorePlan } from './restore-plan.ts'
@@ -42,6 +44,8 @@ export interface RestoredCluster {
   readonly partitions: number
   readonly bytes: number
   readonly groups: number
+  readonly groupConfigs: number
+  readonly aborted: readonly AbortedAtRestore[]
   /** Undefined where only some topics were wanted. */
   readonly settings: RestoredSettings | undefined
   /** Not restored: the cluster has other topics with their names. */
@@ -55,11 +59,14 @@ export interface RestoreProgress {
   readonly bytes: number
   /** Why the cluster refused a write, if it has accepted none since: a full disk, for example. */
   readonly delay: string | undefined
+  /** In the topics that are complete. */
+  readonly aborted: readonly AbortedAtRestore[]
 }
 
 export class RestoreRun {
   readonly #options: RestoreOptions
   readonly #persisting: Persisting
+  readonly #aborted: AbortedAtRestore[] = []
   #round: FilledRound | undefined
   #reason: RestoreEnded | undefined
   #topicsDone = 0
@@ -78,6 +85,7 @@ export class RestoreRun {
       topicsDone: this.#topicsDone,
       bytes: this.#bytes,
       delay: this.#delay,
+      aborted: this.#aborted,
     }
   }
 
@@ -86,7 +94,7 @@ export class RestoreRun {
     return planRestore(this.#options)
   }
 
-  /** Does it. What fails for good, or `end`, leaves it to be started again. Throws as `plan`, and DamagedPiece. */
+  /** Does it. What fails for good, or `end`, leaves it to be started again. Throws as `plan`, DamagedPiece and LevelTooLow. */
   async run(plan: RestorePlan): Promise<RestoredCluster> {
     const { cluster, backup, topics: names } = this.#options
     const { metadata, missing, begun, complete } = plan
@@ -107,16 +115,16 @@ export class RestoreRun {
       ({ error }) => names !== undefined || error.error !== 'TOPIC_ALREADY_EXISTS',
     )
     if (fatal !== undefined) throw fatal.error
+    // After the topics, which a config may name, and before clients can authenticate and join the groups.
+    const groupsLeftOut: string[] = []
+    const groupConfigs =
+      names === undefined ? await restoreGroupConfigs(cluster, metadata, groupsLeftOut) : 0
     const settings =
       configs === undefined ? undefined : await restoreAccess(cluster, metadata, configs)
     const taken = new Set(refusals.map(({ topic }) => topic.name))
     const topics = [...begun, ...missing.filter(({ name }) => !taken.has(name))]
     this.#topics = topics.length
-    const positions = await GroupPositions.of(
-      backup,
-      cluster,
-      new Map(topics.map(({ formerName, name }) => [formerName, name])),
-    )
+    const positions = await GroupPositions.of(backup, cluster, topics)
     for (const round of roundsOf(topics, plan.bytes)) await this.#fill(round, plan, positions)
     await forgetOrigins(
       cluster,
@@ -128,6 +136,8 @@ export class RestoreRun {
       partitions: topics.reduce((sum, one) => sum + one.partitions, 0),
       bytes: this.#bytes,
       groups: positions.restored,
+      groupConfigs,
+      aborted: this.#aborted,
       settings,
       skipped: [...plan.skipped, ...missing.filter(({ name }) => taken.has(name))],
       leftOut: [
@@ -136,7 +146,8 @@ export class RestoreRun {
         ...(complete.length === 0
           ? []
           : [`topics that an earlier run restored (${complete.length})`]),
-        ...[...refused].map((group) => `offsets of group ${group}, which has active members`),
+        ...groupsLeftOut,
+        ...Array.from(refused, ([group, reason]) => `offsets of group ${group}, which ${reason}`),
       ],
     }
   }
@@ -150,19 +161,22 @@ export class RestoreRun {
 
   async #fill(
     topics: readonly ChosenTopic[],
-    { begun }: RestorePlan,
+    { begun, level }: RestorePlan,
     positions: GroupPositions,
   ): Promise<void> {
     const { cluster, backup, store, memoryBytes = MEMORY_BYTES } = this.#options
     const round = new FilledRound({
-      ...{ cluster, store, memoryBytes, positions },
+      ...{ cluster, store, memoryBytes, positions, level },
       persist: this.#persisting.persist,
       onBytes: (bytes) => {
         this.#bytes += bytes
         if (bytes > 0) this.#delay = undefined
       },
       onDelay: (reason) => void (this.#delay = reason),
-      onTopic: () => void (this.#topicsDone += 1),
+      onTopic: (aborted) => {
+        this.#topicsDone += 1
+        for (const one of aborted) this.#aborted.push(one)
+      },
     })
     this.#round = round
     if (this.#reason !== undefined) round.end(this.#reason)

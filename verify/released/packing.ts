@@ -24,19 +24,33 @@ interface Entry {
   }
 }
 
+export interface PackedFile {
+  readonly name: string
+  /** Absent: a directory. */
+  readonly content?: Uint8Array
+}
+
 export function pack(root: string): Uint8Array {
+  const names = (readdirSync(root, { recursive: true }) as string[]).toSorted()
+  return packFiles(
+    names.map((name) => {
+      const full = path.join(root, name)
+      return statSync(full).isDirectory() ? { name } : { name, content: readFileSync(full) }
+    }),
+  )
+}
+
+export function packFiles(files: readonly PackedFile[]): Uint8Array {
   const entries: Entry[] = []
   const contents: Uint8Array[] = []
-  for (const name of (readdirSync(root, { recursive: true }) as string[]).toSorted()) {
-    if (statSync(path.join(root, name)).isDirectory()) {
+  for (const { name, content } of files) {
+    if (content === undefined) {
       entries.push({ name })
       continue
     }
-    const whole = readFileSync(path.join(root, name))
-    let bytes = whole.length
-    while (bytes > 0 && whole[bytes - 1] === 0) bytes--
-    entries.push({ name, file: { size: whole.length, bytes } })
-    contents.push(whole.subarray(0, bytes))
+    const bytes = content.findLastIndex((byte) => byte !== 0) + 1
+    entries.push({ name, file: { size: content.length, bytes } })
+    contents.push(content.subarray(0, bytes))
   }
   return brotliCompressSync(
     Buffer.concat([Buffer.from(`${JSON.stringify(entries)}\n`), ...contents]),
@@ -48,18 +62,33 @@ export function pack(root: string): Uint8Array {
 
 /** `root` is made where it is missing. */
 export function unpack(packed: Uint8Array, root: string): void {
-  const all = brotliDecompressSync(packed)
-  const head = all.indexOf('\n')
-  let at = head + 1
   mkdirSync(root, { recursive: true })
-  for (const { name, file } of JSON.parse(all.toString('utf8', 0, head)) as Entry[]) {
+  for (const { name, file, content } of entriesIn(packed)) {
     const full = path.join(root, name)
     if (file === undefined) {
       mkdirSync(full)
       continue
     }
-    writeFileSync(full, all.subarray(at, at + file.bytes))
+    writeFileSync(full, content)
     truncateSync(full, file.size)
-    at += file.bytes
+  }
+}
+
+/** Without the directories. */
+export function* unpackFiles(packed: Uint8Array): Generator<Required<PackedFile>> {
+  for (const { name, file, content } of entriesIn(packed)) {
+    if (file !== undefined) yield { name, content: Buffer.concat([content], file.size) }
+  }
+}
+
+/** `content` lacks the zeros at its end. */
+function* entriesIn(packed: Uint8Array): Generator<Entry & { readonly content: Uint8Array }> {
+  const all = brotliDecompressSync(packed)
+  const head = all.indexOf('\n')
+  let at = head + 1
+  for (const entry of JSON.parse(all.toString('utf8', 0, head)) as Entry[]) {
+    const end = at + (entry.file?.bytes ?? 0)
+    yield { ...entry, content: all.subarray(at, end) }
+    at = end
   }
 }

@@ -63,3 +63,9 @@ export async function writeChunk(
 function emptyState(): NewStateParts {
   return { metadata: encodeMetadataSnapshot(EMPTY_METADATA), offsets: new Uint8Array(0) }
 }
+
+export async function collected<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const all: T[] = []
+  for await (const item of items) all.push(item)
+  return all
+}

@@ -63,6 +63,9 @@ function textOf(verified: Verified, { upToMs, clusterId, copy, hasSecrets }: Ope
       : [
           `missing    ${plural(missed, 'record')} that the cluster deleted before they were backed up`,
         ]),
+    ...(verified.openTransactions === 0
+      ? []
+      : [`open       ${plural(verified.openTransactions, 'transaction')}, which a restore aborts`]),
     ...problems.slice(0, PROBLEMS_SHOWN),
     ...(problems.length > PROBLEMS_SHOWN ? ['…'] : []),
   ]

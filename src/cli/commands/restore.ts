@@ -8,6 +8,7 @@ import { formatLocalTime } from '../../env/node/dates.ts'
 import { RESTORED_FROM, RESTORING, type TopicChoice } from '../../restore/chosen-topics.ts'
 import { DamagedPiece } from '../../restore/filled-partition.ts'
 import { DifferentTopic } from '../../restore/finish-topic.ts'
+import { LevelTooLow } from '../../restore/required-level.ts'
 import { RestoreRefused } from '../../restore/restore-plan.ts'
 import type { RestoreOptions, RestoreRun } from '../../restore/restore-run.ts'
 import { WrongKey } from '../../security/sealed.ts'
@@ -22,7 +23,7 @@ import {
   withAccess,
   withCluster,
 } from '../cluster-access.ts'
-import { planText, summaryText } from '../restore-report.ts'
+import { abortedLines, planText, summaryText } from '../restore-report.ts'
 
 interface Given extends GivenCopy, AccessOptions {
   readonly topic?: readonly string[]
@@ -37,7 +38,8 @@ const SAY_MS = 10_000
 const helpEnd = `
 The cluster may have other addresses and another number of nodes than the one that was backed up. Topics keep their offsets and their
 effective retention. A topic that already exists is never changed: it is skipped with a warning. Producers can write to a topic once it is
-complete. If the restore is interrupted, run the same command again to resume it.
+complete. Transactions that are open at the end of the backup are aborted and listed. If the restore is interrupted,
+run the same command again to resume it.
 
 Examples:
   chronik restore -b node1:9092 --store /mnt/backups --dry-run
@@ -123,6 +125,8 @@ async function restoreWith(
     await world.output.write(summaryText(restored, plan, users))
   } catch (error) {
     const cause = { cause: error }
+    // A resumed restore does not look at the topics that this one completed.
+    for (const line of abortedLines(restore.progress.aborted)) world.say(line)
     if (error instanceof RestoreRefused) {
       const lines = [...error.reasons, ...(await deletedTopicHints(backup, topics ?? []))]
       throw new Failure(`nothing was restored:\n${lines.join('\n')}`, cause)
@@ -131,7 +135,11 @@ async function restoreWith(
       throw new Failure('the restore is incomplete: run the same command again to resume it', cause)
     }
     if (error instanceof DamagedPiece) throw new DamagedCopy(error.message, cause)
-    if (error instanceof WrongKey || error instanceof DifferentTopic) {
+    if (
+      error instanceof WrongKey ||
+      error instanceof DifferentTopic ||
+      error instanceof LevelTooLow
+    ) {
       throw new Failure(error.message, cause)
     }
     throw error

@@ -1,0 +1,39 @@
+// Group offsets that were read but may not enter the backup yet. A committed offset says that the output for the records below it was
+// acknowledged, so the backup must have everything that was acknowledged before the offset was read. Otherwise a restored consumer would
+// skip input whose output is not in the backup.
+
+import type { EncodedOffsets } from './cluster-state.ts'
+
+/** While the backup lags, it keeps this many readings, spread over the time that it lags by. */
+const READINGS_MAX = 8
+
+interface Reading {
+  readonly offsets: EncodedOffsets
+  /** On the monotonic clock, when the last response had arrived. */
+  readonly readMs: number
+}
+
+export class HeldOffsets {
+  /** Oldest first. The oldest is never dropped, so a backup that always lags still gets offsets. */
+  readonly #readings: Reading[] = []
+
+  hold(offsets: EncodedOffsets, readMs: number): void {
+    const readings = this.#readings
+    const last = readings.at(-1)
+    if (last !== undefined && Buffer.compare(last.offsets.bytes, offsets.bytes) === 0) return
+    readings.push({ offsets, readMs })
+    if (readings.length <= READINGS_MAX) return
+    const gapWithout = (i: number): number => readings[i + 1]!.readMs - readings[i - 1]!.readMs
+    let dropped = 1
+    for (let i = 2; i < readings.length - 1; i++) {
+      if (gapWithout(i) < gapWithout(dropped)) dropped = i
+    }
+    readings.splice(dropped, 1)
+  }
+
+  /** The newest offsets that were read by `upToMs`; they and all older ones are no longer held. */
+  release(upToMs: number): EncodedOffsets | undefined {
+    const count = this.#readings.findLastIndex(({ readMs }) => readMs <= upToMs) + 1
+    return this.#readings.splice(0, count).at(-1)?.offsets
+  }
+}

@@ -1,0 +1,29 @@
+// Follows the transactions in the batches of a backup, to count those that a restore will abort.
+
+import { batchesIn, isControlAt, isTransactionalAt, producerIdAt } from '../records/batch-header.ts'
+
+export class OpenTransactions {
+  /** Producer ids, by `placeKey`. */
+  readonly #open = new Map<string, Set<number>>()
+
+  /** The partition's next batches. */
+  add(partition: string, batches: Uint8Array): void {
+    for (const at of batchesIn(batches)) {
+      if (!isTransactionalAt(batches, at)) continue
+      const producers = this.#open.get(partition) ?? new Set<number>()
+      this.#open.set(partition, producers)
+      if (isControlAt(batches, at)) producers.delete(producerIdAt(batches, at))
+      else producers.add(producerIdAt(batches, at))
+    }
+  }
+
+  /** The partition's earlier batches will not be restored. */
+  forget(partition: string): void {
+    this.#open.delete(partition)
+  }
+
+  /** The number of producers with an open transaction in any of these partitions. */
+  countIn(partitions: Iterable<string>): number {
+    return new Set([...partitions].flatMap((key) => [...(this.#open.get(key) ?? [])])).size
+  }
+}

@@ -1,0 +1,77 @@
+// The feature level that the target cluster needs for what is restored. Nodes of version 0.2.0 accept transactional batches unchecked and
+// show aborted records to every consumer, so the restore has to refuse them itself.
+
+import type { OpenBackup } from '../backup/open-backup.ts'
+import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
+import { atController } from '../client/admin-topics.ts'
+import { throwIfError } from '../client/client-error.ts'
+import type { Cluster } from '../client/cluster.ts'
+import { apiVersions } from '../protocol/messages/api-versions.ts'
+import type { ChosenTopic } from './chosen-topics.ts'
+import { offsetsOfTopics } from './group-positions.ts'
+
+export interface Requirement {
+  readonly level: number
+  /** What needs it, as a noun phrase in the plural. */
+  readonly what: string
+}
+
+/** Throws KafkaError, RequestError. */
+export function levelOfCluster(cluster: Cluster): Promise<number> {
+  return atController(cluster, true, async (connection) => {
+    const { errorCode, finalizedFeatures } = await connection.request(apiVersions, () => ({
+      clientSoftwareName: 'chronik',
+      clientSoftwareVersion: 'restore',
+    }))
+    throwIfError(errorCode, 'feature level of the cluster')
+    const feature = finalizedFeatures.find(({ name }) => name === LEVEL_FEATURE)
+    return feature?.maxVersionLevel ?? Level.FIRST
+  })
+}
+
+export const transactionsIn = (topic: string): Requirement => ({
+  level: Level.TRANSACTIONS,
+  what: `the transactional records of topic ${topic}`,
+})
+
+/** `groupConfigs`: the number of groups whose configs are restored. Throws ObjectStoreError. */
+export async function requirementsOf(
+  backup: Pick<OpenBackup, 'pieces' | 'committedOffsets'>,
+  topics: readonly ChosenTopic[],
+  groupConfigs: number,
+): Promise<readonly Requirement[]> {
+  const partitions = await backup.pieces(new Set(topics.map(({ formerId }) => formerId)))
+  const transactional = new Set<string>()
+  for (const { topicId, pieces } of partitions.values()) {
+    if (pieces.some(({ isTransactional }) => isTransactional)) transactional.add(topicId)
+  }
+  const shareGroups = new Set<string>()
+  for await (const { group, isShareGroup } of offsetsOfTopics(backup, topics)) {
+    if (isShareGroup) shareGroups.add(group)
+  }
+  return [
+    ...topics
+      .filter(({ formerId }) => transactional.has(formerId))
+      .map(({ formerName }) => transactionsIn(formerName)),
+    ...(groupConfigs === 0 ? [] : [{ level: Level.GROUP_CONFIGS, what: 'group configs' }]),
+    ...Array.from(shareGroups, (group) => ({
+      level: Level.SHARE_GROUPS,
+      what: `the offsets of share group ${group}`,
+    })),
+  ]
+}
+
+/** Why a cluster at `level` can't take them, a line each, and what to do; none where it can. */
+export function levelProblems(requirements: readonly Requirement[], level: number): string[] {
+  const unmet = requirements.filter((one) => one.level > level)
+  if (unmet.length === 0) return []
+  return [
+    ...unmet.map((one) => `${one.what} need feature level ${one.level}`),
+    `this cluster is at feature level ${level}: upgrade all its nodes, run "chronik cluster upgrade", and restore again`,
+  ]
+}
+
+/** The restore met something that the backup's index did not announce, and that the cluster can't take. */
+export class LevelTooLow extends Error {
+  override readonly name = 'LevelTooLow'
+}

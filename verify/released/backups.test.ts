@@ -1,0 +1,47 @@
+// The released `chronik restore` reads today's backups as long as it would restore them correctly, and refuses the others.
+
+import assert from 'node:assert/strict'
+import path from 'node:path'
+import { test } from 'node:test'
+import { pathToFileURL } from 'node:url'
+import { encodeOffsets } from '../../src/backup/cluster-state.ts'
+import type { OpenBackup } from '../../src/backup/open-backup.ts'
+import { MemoryStore } from '../../src/backup/testing/memory-store.ts'
+import {
+  collected,
+  openWriter,
+  pieceOf,
+  TOPIC_ID,
+  writeChunk,
+} from '../../src/backup/testing/written-backup.ts'
+import { ATTRIBUTES_AT, putInt16, TRANSACTIONAL_BIT } from '../../src/records/batch-header.ts'
+import { releasedSources, whyMissing } from './checkout.ts'
+import { LATEST_RELEASE } from './releases.ts'
+
+const PARTITIONS = [{ partition: 0, offset: 1, leaderEpoch: 3, metadata: null }]
+const GROUP = { group: 'g', topics: [{ name: 't', partitions: PARTITIONS }] }
+
+test(
+  'version 0.2.0 refuses a backup from its first transactional batch on',
+  { skip: whyMissing() ?? false },
+  async () => {
+    const file = path.join(releasedSources(LATEST_RELEASE), 'backup', 'open-backup.ts')
+    const released = (await import(pathToFileURL(file).href)) as { OpenBackup: typeof OpenBackup }
+    const store = new MemoryStore()
+    const open = async () => (await released.OpenBackup.open(store, { backup: 'test' }))!
+    const writer = await openWriter(store, { pageChunks: 2 })
+    const { bytes } = encodeOffsets([{ ...GROUP, isShareGroup: false }], new Map([['t', TOPIC_ID]]))
+    await writeChunk(writer, [pieceOf(0, 1)], { parts: { offsets: bytes } })
+    assert.deepEqual(await collected((await open()).committedOffsets()), [GROUP])
+
+    const transactional = pieceOf(1, 2)
+    putInt16(transactional.batches, ATTRIBUTES_AT, TRANSACTIONAL_BIT)
+    await writeChunk(writer, [transactional])
+    // Also when the chunk is in an earlier page, and the newest ones are as it knows them.
+    for (let offset = 2; offset < 6; offset++) {
+      const planned = open().then((backup) => backup.pieces(new Set([TOPIC_ID])))
+      await assert.rejects(planned, /written by a later version of Chronik/)
+      await writeChunk(writer, [pieceOf(offset, offset + 1)])
+    }
+  },
+)
