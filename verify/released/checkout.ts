@@ -2,6 +2,7 @@
 // `.cache/released` and is made once.
 
 import { execFileSync, spawnSync } from 'node:child_process'
+import { hash } from 'node:crypto'
 import { existsSync, mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs'
 import path from 'node:path'
 import { type Release, RELEASES } from './releases.ts'
@@ -35,7 +36,9 @@ export function releasedBuild({ commit }: Release): string {
  * whose node it is, and its errors are of the classes that both know.
  */
 export function releasedSources({ commit }: Release): string {
-  const made = once(path.join(cache, `${commit}-sources`), (fresh) => {
+  // They link to this checkout, and a cache may be shared with another one or moved.
+  const checkout = hash('sha256', root).slice(0, 8)
+  const made = once(path.join(cache, `${commit}-sources-${checkout}`), (fresh) => {
     extract(commit, fresh, ['src', 'package.json'])
     rmSync(path.join(fresh, 'src', 'env'), { recursive: true })
     symlinkSync(path.join(root, 'src', 'env'), path.join(fresh, 'src', 'env'))
