@@ -5,7 +5,8 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { anomalyMeanings } from '../src/chaos/report/anomaly-meanings.ts'
 import { scenarios } from '../verify/cluster/scenarios.ts'
-import { variants } from '../verify/model/variants.ts'
+import { variants } from '../verify/model/replication/variants.ts'
+import { transactionVariants } from '../verify/model/transactions/variants.ts'
 import { problemMeanings } from '../verify/sim/problems.ts'
 import { markdownTable } from './markdown.ts'
 
@@ -22,6 +23,11 @@ const tables: Readonly<Record<string, () => string>> = {
     markdownTable(
       ['scenario', 'what is done', 'what must hold'],
       scenarios.map(({ name, what, holds }) => [`\`${name}\``, what, holds]),
+    ),
+  transactions: () =>
+    markdownTable(
+      ['variant', 'what is done instead of the rule'],
+      transactionVariants.map(({ name, breaks }) => [`\`${name}\``, breaks]),
     ),
   variants: () =>
     markdownTable(

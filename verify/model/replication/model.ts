@@ -1,0 +1,86 @@
+// Replication.tla as a model for TLC.
+
+import type { Check, Model } from '../model.ts'
+import { describeTrace } from './trace.ts'
+import { type Bounds, depthMax, largeScopes, soundScopes, type Step, variants } from './variants.ts'
+
+export const replicationModel: Model = {
+  name: 'replication',
+  sound: (large) =>
+    (large ? largeScopes : soundScopes).map(({ bounds, random }) => ({
+      ...check('sound', bounds, []),
+      random: random === undefined ? undefined : { behaviours: random, depth: depthMax },
+    })),
+  variants: variants.map(({ name, law, breaks, bounds, script }) => ({
+    ...check(name, bounds, script),
+    ...{ name, breaks: `${breaks} (${law})`, scripted: script.length },
+  })),
+  describeTrace,
+}
+
+function check(rules: string, bounds: Bounds, script: readonly Step[]): Check {
+  return {
+    within: describeBounds(bounds),
+    library: import.meta.dirname,
+    module: moduleOf(bounds, script),
+    configuration: configurationOf(rules, bounds, script),
+  }
+}
+
+function describeBounds(bounds: Bounds): string {
+  const count = (n: number, what: string) => `${n} ${what}${n === 1 ? '' : 's'}`
+  const parts = [
+    count(bounds.voters, 'voter'),
+    count(bounds.epochs, 'epoch'),
+    count(bounds.records, 'record'),
+    `${bounds.unsynced} unsynced`,
+  ]
+  if (bounds.slowFollowers) parts.push('separate follower fsyncs')
+  if (bounds.compacted === true) parts.push('log resets')
+  if (bounds.damages > 0) parts.push(count(bounds.damages, 'damage'))
+  return parts.join(', ')
+}
+
+function nodesOf(bounds: Bounds): string[] {
+  return ['a', 'b', 'c', 'd', 'e'].slice(0, bounds.voters)
+}
+
+/** The names of the voters, and the script. */
+function moduleOf(bounds: Bounds, script: readonly Step[]): string {
+  const quoted = script.map(
+    ([action, ...args]) => `<<${[`"${action}"`, ...args.map(String)].join(', ')}>>`,
+  )
+  return `---- MODULE MC ----
+EXTENDS Replication
+CONSTANTS ${nodesOf(bounds).join(', ')}
+FirstSteps == <<${quoted.join(',\n  ')}>>
+Symmetry == Permutations(Nodes)
+====
+`
+}
+
+/** A broken rule must be caught by what it does to the outside; the sound rules by their reasons too. */
+function configurationOf(rules: string, bounds: Bounds, script: readonly Step[]): string {
+  const sound = rules === 'sound'
+  return `${nodesOf(bounds)
+    .map((name) => `CONSTANT ${name} = ${name}`)
+    .join('\n')}
+CONSTANTS
+  Nodes = {${nodesOf(bounds).join(', ')}}
+  None = None
+  MaxEpoch = ${bounds.epochs}
+  MaxOffset = ${bounds.records}
+  MaxUnsynced = ${bounds.unsynced}
+  MaxDamages = ${bounds.damages}
+  SlowFollowers = ${bounds.slowFollowers ? 'TRUE' : 'FALSE'}
+  Compacted = ${bounds.compacted === true ? 'TRUE' : 'FALSE'}
+  Variant = "${rules}"
+  Script <- FirstSteps
+SPECIFICATION Spec
+VIEW View
+CHECK_DEADLOCK FALSE
+INVARIANTS OneLeaderPerEpoch NoRecordLost CommitsAgree
+${sound ? 'INVARIANTS LogMatching LeaderCompleteness CommitIsDurable\nPROPERTY CommitStays' : ''}
+${script.length === 0 ? 'SYMMETRY Symmetry' : ''}
+`
+}
