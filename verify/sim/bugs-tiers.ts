@@ -103,5 +103,6 @@ export const TIER_BUGS: readonly Bug[] = [
 async function garbageOf(name: string, body: ObjectBody): Promise<string[]> {
   const bytes = Buffer.concat(await body.read({ from: 0, to: body.bytes }))
   const folder = name.slice(0, name.indexOf(TOPICS_FOLDER))
-  return decodeManifest(bytes, name).garbage.map((one) => folder + one)
+  // A manifest knows its name within the cluster's folder, and refuses any other.
+  return decodeManifest(bytes, name.slice(folder.length)).garbage.map((one) => folder + one)
 }
