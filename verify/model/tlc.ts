@@ -78,7 +78,14 @@ export async function runTlc(task: Task): Promise<Outcome> {
   const mode =
     task.random === undefined
       ? []
-      : ['-simulate', `num=${task.random.behaviours}`, '-depth', `${task.random.depth}`, '-seed', '1']
+      : [
+          '-simulate',
+          `num=${task.random.behaviours}`,
+          '-depth',
+          `${task.random.depth}`,
+          '-seed',
+          '1',
+        ]
   try {
     const done = await run(
       'java',

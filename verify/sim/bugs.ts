@@ -14,10 +14,12 @@ import { STOPPING_BUGS } from './bugs-stopping.ts'
 import { TIER_BUGS } from './bugs-tiers.ts'
 import { WIRE_BUGS } from './bugs-wire.ts'
 import { IDENTITY_BUGS } from './bugs-identity.ts'
+import type { GroupKind } from './groups/run.ts'
 import type { EnvWrap } from './node.ts'
 import { OPERATOR_BUGS } from './operators/bugs.ts'
 import type { OperatorConditions } from './operators/plan.ts'
 import type { Conditions } from './plan.ts'
+import type { OwnMode } from './summary.ts'
 
 export interface Bug {
   readonly name: string
@@ -32,8 +34,10 @@ export interface Bug {
   readonly builds?: '0.1.0'
   readonly needs?: Conditions
   readonly operatorNeeds?: OperatorConditions
+  /** The kind of group that shows it, in the group simulation. */
+  readonly group?: GroupKind
   /** Where a short seed can't show it. */
-  readonly mode?: 'full' | 'operators'
+  readonly mode?: 'full' | OwnMode
 }
 
 export const BUGS: readonly Bug[] = [

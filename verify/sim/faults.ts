@@ -46,15 +46,26 @@ export class Faults {
     const { simulation } = this.#targets
     for (const { index, name, atMs } of faults) {
       simulation.after(atMs, () => {
-        if (this.#healed) return
-        this.struck.push(`${name} at ${simulation.nowMs.toFixed(0)} ms`)
-        simulation.trace(name)
         const chance = this.#chance.split(`fault ${index}`)
         const picked = chance.split('node').pick(this.#targets.nodes)
         const node = isDamage(name) ? this.#victim(victim) : picked
-        STRIKES[name]({ ...this.#targets, node, later: this.#later }, chance)
+        this.#strike(name, { ...this.#targets, node, later: this.#later }, chance)
       })
     }
+  }
+
+  /** Strikes now, and strikes this node even if the fault would choose a leader. */
+  aim({ index, name }: Omit<PlannedFault, 'atMs'>, node: SimNode): void {
+    const targets = { ...this.#targets, node, later: this.#later, leaders: () => [node.id] }
+    this.#strike(name, targets, this.#chance.split(`fault ${index}`))
+  }
+
+  #strike(name: SomeFaultName, targets: FaultTargets, chance: Prng): void {
+    if (this.#healed) return
+    const { simulation } = targets
+    this.struck.push(`${name} at ${simulation.nowMs.toFixed(0)} ms`)
+    simulation.trace(name)
+    STRIKES[name](targets, chance)
   }
 
   #victim(id: number | undefined): SimNode {

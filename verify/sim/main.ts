@@ -5,7 +5,8 @@
 //   --nodes N     that many nodes (default: as the seed draws, mostly 3)
 //   --builds B    one: today's build on every node; two: a released one on some; or the version of that release, such as 0.2.0
 //                 (default: as the seed draws, mostly one)
-//   --mode M      full (30 virtual seconds, the default), short (5), or operators (backup, restore, clone, trim and odd object stores)
+//   --mode M      full (30 virtual seconds, the default), short (5), operators (backup, restore, clone, trim and odd object stores),
+//                 transactions, or groups (classic, consumer and share groups)
 //   --jobs N      processes (default: one per core)
 //   --minutes N   begin no more seeds after so many minutes
 //   --regressions run the seeds that once found something, first
@@ -14,7 +15,7 @@
 //   --shrink      with --seed: leave out every fault that the failure does without
 //   --bug NAME    plant an error between the node and its ports
 //   --bugs        plant each of them in turn (or --bug NAME alone), and say what finds it and after how many seeds (at most
-//                 --seeds, 30, from --from on; short ones, where those can show it); with --mode operators, only the bugs of that mode
+//                 --seeds, 30, from --from on; short ones, where those can show it); with --mode, only the bugs of that simulation
 
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
@@ -28,7 +29,14 @@ import { hunt } from './hunt.ts'
 import { Pool, type Summary } from './pool.ts'
 import { runAnySeed } from './seed.ts'
 import { shrink } from './shrink.ts'
-import { commandFor, type SeedMode, summarize } from './summary.ts'
+import {
+  commandFor,
+  type Coverage,
+  OWN_MODES,
+  type OwnMode,
+  type SeedMode,
+  summarize,
+} from './summary.ts'
 
 async function main(): Promise<number> {
   const { values } = commandLine(import.meta.filename, {
@@ -51,7 +59,7 @@ async function main(): Promise<number> {
   })
   const bug = values.bug === undefined ? undefined : bugOf(values.bug)
   const mode = modeOf(values.mode ?? bug?.mode ?? 'full')
-  const fits = (one: Bug): boolean => (one.mode === 'operators') === (mode === 'operators')
+  const fits = (one: Bug): boolean => ownMode(one.mode) === ownMode(mode)
   if (bug !== undefined && !fits(bug))
     throw new Error(`--bug ${bug.name} is not for --mode ${mode}`)
   const nodes = values.nodes === undefined ? undefined : Number(values.nodes)
@@ -88,6 +96,7 @@ async function main(): Promise<number> {
     if (values.shrink) return shrink(options, say)
     const result = await runAnySeed({ ...options, ...(values.log ? { log: say } : {}) })
     for (const line of result.story) say(line)
+    reportCoverage(result.coverage ?? {})
     report(summarize(result, options), Infinity)
     return result.problems.length === 0 ? 0 : 1
   }
@@ -125,12 +134,15 @@ interface Many {
 
 /** Every so many seeds, one is run twice, and the two must be the same. */
 const TWICE_EVERY = 25
+/** A run of so many seeds fails if a coverage counter stays at zero. */
+const COVERING_SEEDS = 200
 
 async function runMany(many: Many): Promise<number> {
   const { mode, nodes, builds, from, count, jobs, untilMs, first, bug } = many
   const startedMs = Date.now()
   const pool = new Pool(jobs)
   let [ran, virtualMs, operations, acknowledged, faults, failed] = [0, 0, 0, 0, 0, 0]
+  const coverage: Record<string, number> = {}
   const one = async (chosen: Regression, twice: boolean): Promise<void> => {
     if (Date.now() > untilMs) return
     const { seed } = chosen
@@ -141,6 +153,9 @@ async function runMany(many: Many): Promise<number> {
     operations += summary.operations
     acknowledged += summary.acknowledged
     faults += summary.faults
+    for (const [name, count] of Object.entries(summary.coverage)) {
+      coverage[name] = (coverage[name] ?? 0) + count
+    }
     const again = twice ? await pool.run(task) : summary
     const differs = again.traceHash !== summary.traceHash
     if (differs) say(`seed ${seed}: two runs differ: ${summary.traceHash}, ${again.traceHash}`)
@@ -157,7 +172,16 @@ async function runMany(many: Many): Promise<number> {
       `${faults} faults; ${(virtualMs / 1000).toFixed(0)} virtual seconds in ${seconds.toFixed(1)} s ` +
       `(${((ran * 60) / seconds).toFixed(0)} seeds a minute, ${(virtualMs / 1000 / seconds).toFixed(1)} virtual seconds a second)`,
   )
-  return failed === 0 ? 0 : 1
+  reportCoverage(coverage)
+  const unreached = Object.keys(coverage).filter((name) => coverage[name] === 0)
+  const isVacuous = ran >= COVERING_SEEDS && nodes === undefined && unreached.length > 0
+  if (isVacuous) say(`never reached in ${ran} seeds: ${unreached.join(', ')}`)
+  return failed === 0 && !isVacuous ? 0 : 1
+}
+
+function reportCoverage(coverage: Coverage): void {
+  const counts = Object.entries(coverage).map(([name, count]) => `${count} ${name}`)
+  if (counts.length > 0) say(`coverage: ${counts.join(', ')}`)
 }
 
 function report(summary: Summary, most: number): void {
@@ -195,8 +219,13 @@ function commit(): string {
 }
 
 function modeOf(text: string): SeedMode {
-  if (text === 'full' || text === 'short' || text === 'operators') return text
-  throw new Error(`--mode ${text}: full, short or operators`)
+  const mode = text === 'full' || text === 'short' ? text : ownMode(text)
+  if (mode === undefined) throw new Error(`--mode ${text}: full, short, ${OWN_MODES.join(', ')}`)
+  return mode
+}
+
+function ownMode(text: string | undefined): OwnMode | undefined {
+  return OWN_MODES.find((mode) => mode === text)
 }
 
 function buildsOf(text: string): BuildCount {

@@ -224,6 +224,7 @@ export class SimNode {
       ...(isRecent ? recent : {}),
       ...(isRecent && tiering !== undefined ? bucketConfig(tiering) : {}),
       ...(knowsDelay ? { 'chronik.upgrade.delay.ms': String(upgradeDelayMs) } : {}),
+      ...this.#plan.configs?.[this.#begun],
     }
   }
 

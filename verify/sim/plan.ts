@@ -153,6 +153,8 @@ export interface Plan {
    * damaged: the last one could not be healed.
    */
   readonly lastLoss: boolean
+  /** More broker configs, for the nodes of each build. */
+  readonly configs?: Readonly<Record<Build, Readonly<Record<string, string>>>>
 }
 
 /**

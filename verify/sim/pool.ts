@@ -93,5 +93,6 @@ function broken(task: Task, code: number | null): Summary {
     faults: 0,
     starts: 0,
     virtualMs: 0,
+    coverage: {},
   }
 }

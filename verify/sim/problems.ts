@@ -34,6 +34,33 @@ export const problemMeanings = {
     'An idempotent producer got an out-of-order error for batches that were in order.',
   'newest-lost': 'Compaction lost the newest record of a key.',
   'deleted-key-back': 'A deleted key reappeared after compaction.',
+  'aborted-read': 'A `read_committed` consumer received a record of an aborted transaction.',
+  'unstable-read':
+    'A `read_committed` consumer received a record, or a last stable offset, beyond an open transaction.',
+  'stale-stable-offset': 'The last stable offset of a partition moved back.',
+  'torn-transaction': 'A transaction was committed in one partition and aborted in another.',
+  'lost-transaction':
+    'A committed record was aborted, missing, or hidden from a `read_committed` consumer.',
+  'aborted-committed':
+    'A transaction was committed although its producer aborted it, was fenced, or was told that it failed.',
+  'wrong-offset': 'A record is not at the offset that its acknowledgement named.',
+  'not-exactly-once': 'An input record has no committed output, or more than one.',
+  'offset-without-output':
+    "A transaction's offset was visible although its output was not committed.",
+  'offset-lost': "A group's committed offset was older than one whose commit had been confirmed.",
+  'read-cycle': "Transactions read each other's records in a cycle.",
+  'hanging-transaction':
+    'A transaction stayed open in a partition after its coordinator had ended it.',
+  'two-owners': 'Two members of a group owned one partition at the same time.',
+  'not-converged':
+    'After the faults had ended, a group did not assign each partition to one member.',
+  redelivered: 'A share group delivered a record after its acceptance or rejection was confirmed.',
+  'delivered-early': 'A share group delivered a record before its back-off had passed.',
+  'too-many-deliveries': "A record's delivery count exceeded the group's limit.",
+  'record-dropped':
+    'A share group passed a record that was not accepted, archived for a reason, or dead-lettered.',
+  'record-stuck': 'After the faults had ended, a share group did not finish all records.',
+  'wrong-dead-letter': 'A record was dead-lettered although it was accepted or aborted.',
   'no-progress': 'A client made no progress after the faults had ended.',
   stuck: 'A client, backup or restore did not finish.',
   'not-settled': 'After the faults had ended, a partition had no leader or a lagging replica.',

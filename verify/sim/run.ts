@@ -6,28 +6,24 @@ import { Simulation } from '../../src/env/sim/simulation.ts'
 import { checkHistory } from '../../src/chaos/history/check.ts'
 import type { History, HistoryOperation } from '../../src/chaos/history/history.ts'
 import { existenceOf, runAdmin, write } from './administering.ts'
-import { SimS3 } from '../../src/objects/testing/sim-s3.ts'
 import { runAger } from './aging.ts'
 import { tieredConfigs } from './bucket.ts'
 import { loadProducts, type Build } from './builds.ts'
 import { runChurner } from './churning.ts'
 import { runKeeper } from './compacting.ts'
 import { runMember, runReader } from './consuming.ts'
-import { Departures } from './departures.ts'
-import { Faults } from './faults.ts'
 import { endClients, readEverything, requireProgress } from './finishing.ts'
 import { loseTwoDisks } from './losing.ts'
-import { SimNode } from './node.ts'
 import { makePlan, type Mode } from './plan.ts'
 import { textOf, type Problem } from './problems.ts'
 import { runProducer } from './producing.ts'
 import { runResender } from './resending.ts'
+import { buildRig } from './rig.ts'
 import { compareBytes, requireSettled } from './settling.ts'
 import { runStayer } from './staying.ts'
 import type { SeedOptions, SeedResult } from './summary.ts'
-import { requireTidy, TierWatch, watchTiers } from './tier-watch.ts'
+import { requireTidy, watchTiers } from './tier-watch.ts'
 import { requireLatestLevel, upgradeAll } from './upgrades.ts'
-import { WayBack } from './way-back.ts'
 import { pause, TOPIC, World, type Client } from './world.ts'
 
 export interface ClusterSeedResult extends Omit<SeedResult, 'faults' | 'story'> {
@@ -59,32 +55,11 @@ export async function runSeed(
   const takeOut = options.bug?.plant?.(bugChance)
   const report = (problem: Problem): void => world.report(problem)
   const { invariants } = world
-  const wayBack = new WayBack(simulation, () => nodes, plan.release?.level ?? Infinity)
-  const store = plan.tiering && new SimS3(simulation)
-  const tiers = store && new TierWatch(store, invariants, report)
-  const departures = new Departures({
-    ...{ nodes: plan.nodes, waitMs: plan.stopWaitMs, report },
-    nowMs: () => simulation.nowMs,
+  const { nodes, faults, tiers, wayBack, leaders } = buildRig({
+    ...{ simulation, plan, products, wrap, invariants, report },
+    clients: () => world.running(),
+    crashClient: (role) => world.crashClient(role),
   })
-  const watching = { invariants, tiers, departures, report }
-  const common = { simulation, plan, products, wayBack, wrap, ...watching }
-  const nodes: readonly SimNode[] = Array.from(
-    { length: plan.nodes },
-    (_, i) => new SimNode({ id: i + 1, ...common }),
-  )
-  const leaders = (): number[] =>
-    invariants.leaders((id, start) => nodes[id - 1]?.runs(start) === true)
-  const faults = new Faults(
-    {
-      simulation,
-      nodes,
-      store,
-      clients: () => world.running(),
-      crashClient: (role) => world.crashClient(role),
-      leaders,
-    },
-    simulation.chance.split('faults'),
-  )
   const planned = plan.faults.filter(({ index }) => options.without?.has(index) !== true)
   try {
     for (const node of nodes) node.watch()

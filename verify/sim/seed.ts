@@ -1,12 +1,16 @@
 // Runs one seed of whichever simulation its mode names.
 
+import { runGroupSeed } from './groups/run.ts'
 import { runOperatorSeed } from './operators/run.ts'
 import { runSeed } from './run.ts'
 import type { SeedOptions, SeedResult } from './summary.ts'
+import { runTransactionSeed } from './transactions/run.ts'
 
 export async function runAnySeed(options: SeedOptions): Promise<SeedResult> {
   const { mode } = options
   if (mode === 'operators') return runOperatorSeed(options)
+  if (mode === 'transactions') return runTransactionSeed(options)
+  if (mode === 'groups') return runGroupSeed(options)
   const result = await runSeed({ ...options, mode })
   const builds = result.builds === undefined ? [] : [`builds: ${result.builds.join(', ')}`]
   const story = [...builds, ...result.faults.map((fault) => `fault: ${fault}`)]

@@ -5,8 +5,13 @@ import type { BuildCount } from './builds.ts'
 import type { Mode } from './plan.ts'
 import type { Problem } from './problems.ts'
 
-/** `operators`: the simulation in `operators/`. */
-export type SeedMode = Mode | 'operators'
+/** Each of these is a simulation of its own, in the folder of its name. */
+export const OWN_MODES = ['operators', 'transactions', 'groups'] as const
+export type OwnMode = (typeof OWN_MODES)[number]
+export type SeedMode = Mode | OwnMode
+
+/** How often each interesting thing happened. A zero shows that a run proves nothing about it. */
+export type Coverage = Readonly<Record<string, number>>
 
 export interface SeedOptions {
   readonly seed: number
@@ -39,6 +44,7 @@ export interface SeedResult {
   readonly story: readonly string[]
   readonly starts: number
   readonly virtualMs: number
+  readonly coverage?: Coverage
 }
 
 export interface Summary {
@@ -55,6 +61,7 @@ export interface Summary {
   readonly faults: number
   readonly starts: number
   readonly virtualMs: number
+  readonly coverage: Coverage
 }
 
 const PROBLEMS_MAX = 30
@@ -63,10 +70,11 @@ const TEXT_MAX = 2_000
 export function summarize(result: SeedResult, options: SeedOptions): Summary {
   const { mode, nodes, builds, bug } = options
   const { seed, traceHash, operations, acknowledged, faults, starts, virtualMs } = result
+  const { coverage = {} } = result
   const problems = result.problems
     .slice(0, PROBLEMS_MAX)
     .map((problem) => ({ ...problem, text: problem.text.slice(0, TEXT_MAX) }))
-  const counts = { operations, acknowledged, faults, starts, virtualMs }
+  const counts = { operations, acknowledged, faults, starts, virtualMs, coverage }
   return { seed, mode, nodes, builds, bug: bug?.name, problems, traceHash, ...counts }
 }
 

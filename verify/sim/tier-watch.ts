@@ -51,6 +51,11 @@ export class TierWatch {
     }
   }
 
+  /** How many segments the manifests in force list. */
+  get segments(): number {
+    return [...this.#inForce.values()].reduce((sum, { segments }) => sum + segments.length, 0)
+  }
+
   follow(metadata: Pick<MetadataView, 'image' | 'onChange'>): void {
     this.#take(metadata.image)
     metadata.onChange(({ image }) => this.#take(image))

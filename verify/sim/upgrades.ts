@@ -42,7 +42,7 @@ const RISEN_MS_MAX = 10_000
 const ANSWER_MS_MAX = 1_000
 
 interface Upgraded {
-  readonly world: World
+  readonly world: Pick<World, 'simulation' | 'plan' | 'report'>
   readonly nodes: readonly SimNode[]
 }
 

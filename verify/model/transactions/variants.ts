@@ -144,7 +144,8 @@ export const transactionVariants: readonly TransactionVariant[] = [
   },
   {
     name: 'orphan-abort-ignores-appends',
-    breaks: 'an orphan is aborted although its producer has appended since the coordinator was asked',
+    breaks:
+      'an orphan is aborted although its producer has appended since the coordinator was asked',
     bounds: { ...v1, transactions: 1, orphans: true },
   },
 ]

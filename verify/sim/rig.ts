@@ -1,0 +1,54 @@
+// The nodes of one simulated cluster, with the checks that watch them from inside and the means to inject faults.
+
+import type { Simulation } from '../../src/env/sim/simulation.ts'
+import { SimS3 } from '../../src/objects/testing/sim-s3.ts'
+import type { Products } from './builds.ts'
+import { Departures } from './departures.ts'
+import { Faults, type FaultTargets } from './faults.ts'
+import type { Invariants } from './invariants.ts'
+import { type EnvWrap, SimNode } from './node.ts'
+import type { Plan } from './plan.ts'
+import type { Problem } from './problems.ts'
+import { TierWatch } from './tier-watch.ts'
+import { WayBack } from './way-back.ts'
+
+export interface RigOptions extends Pick<FaultTargets, 'clients' | 'crashClient'> {
+  readonly simulation: Simulation
+  readonly plan: Plan
+  readonly products: Products
+  readonly wrap: EnvWrap
+  readonly invariants: Invariants
+  readonly report: (problem: Problem) => void
+}
+
+export interface Rig {
+  /** They start with `watch()`. */
+  readonly nodes: readonly SimNode[]
+  readonly faults: Faults
+  readonly tiers: TierWatch | undefined
+  readonly wayBack: WayBack
+  /** Ids of the nodes that lead something. */
+  readonly leaders: () => number[]
+}
+
+export function buildRig({ clients, crashClient, ...options }: RigOptions): Rig {
+  const { simulation, plan, invariants, report } = options
+  const wayBack = new WayBack(simulation, () => nodes, plan.release?.level ?? Infinity)
+  const store = plan.tiering && new SimS3(simulation)
+  const tiers = store && new TierWatch(store, invariants, report)
+  const departures = new Departures({
+    ...{ nodes: plan.nodes, waitMs: plan.stopWaitMs, report },
+    nowMs: () => simulation.nowMs,
+  })
+  const nodes: readonly SimNode[] = Array.from(
+    { length: plan.nodes },
+    (_, i) => new SimNode({ id: i + 1, ...options, wayBack, tiers, departures }),
+  )
+  const leaders = (): number[] =>
+    invariants.leaders((id, start) => nodes[id - 1]?.runs(start) === true)
+  const faults = new Faults(
+    { simulation, nodes, store, clients, crashClient, leaders },
+    simulation.chance.split('faults'),
+  )
+  return { nodes, faults, tiers, wayBack, leaders }
+}

@@ -1,0 +1,225 @@
+// The protocol of a transactional producer, in transaction version 1 or 2, request by request.
+
+import type { Api } from '../../../src/protocol/message.ts'
+import { addOffsetsToTxn } from '../../../src/protocol/messages/add-offsets-to-txn.ts'
+import { addPartitionsToTxn } from '../../../src/protocol/messages/add-partitions-to-txn.ts'
+import { endTxn } from '../../../src/protocol/messages/end-txn.ts'
+import { initProducerId } from '../../../src/protocol/messages/init-producer-id.ts'
+import { produce } from '../../../src/protocol/messages/produce.ts'
+import { txnOffsetCommit } from '../../../src/protocol/messages/txn-offset-commit.ts'
+import { BatchBuilder } from '../../../src/records/build.ts'
+import { type Call, type Client, nameOf, type Outcome, type Place, type Reply } from './client.ts'
+
+export interface Write {
+  readonly key: string
+  readonly token: string
+  /** Set when the batch is acknowledged. */
+  offset?: number
+}
+
+export interface ProducerOptions {
+  readonly transactionalId: string
+  readonly version: 1 | 2
+  readonly timeoutMs: number
+}
+
+/** `failed`: certainly not done. `unknown`: the producer was fenced, perhaps after an earlier attempt had succeeded. */
+export type EndResult = 'done' | 'failed' | 'unknown'
+
+const FENCED: ReadonlySet<Outcome> = new Set(['PRODUCER_FENCED', 'INVALID_PRODUCER_EPOCH'])
+const ABORTABLE: ReadonlySet<Outcome> = new Set(['TRANSACTION_ABORTABLE', 'INVALID_TXN_STATE'])
+
+export class TransactionalProducer {
+  readonly #client: Client
+  readonly #options: ProducerOptions
+  #identity = { producerId: -1, producerEpoch: -1 }
+  readonly #sequences = new Map<string, number>()
+  readonly #added = new Set<string>()
+  /**
+   * The next transaction needs a new epoch. Version 1 cannot tell a late request from one of the next transaction, so a careful client
+   * takes a new epoch whenever a request without a sequence number, or a batch that it gave up, may still be on its way.
+   */
+  needsEpoch = true
+
+  constructor(client: Client, options: ProducerOptions) {
+    this.#client = client
+    this.#options = options
+  }
+
+  get identity(): { readonly producerId: number; readonly producerEpoch: number } {
+    return this.#identity
+  }
+
+  /** The first call fences every other producer of the id. A later one (KIP-360) returns false if this producer is the fenced one. */
+  async takeEpoch(): Promise<boolean> {
+    const { transactionalId, timeoutMs: transactionTimeoutMs, version } = this.#options
+    const { outcome, response } = await this.#retry(initProducerId, {
+      ...{ to: { transactionalId }, version: version === 2 ? 5 : 4, moment: 'init' },
+      body: { transactionalId, transactionTimeoutMs, ...this.#identity },
+      errorOf: ({ errorCode }) => errorCode,
+    })
+    if (outcome !== 'NONE') return false
+    this.#adopt(response!)
+    this.needsEpoch = false
+    return true
+  }
+
+  /** Sends the batches without waiting for one another's responses. False: the transaction must be aborted. */
+  async send(place: Place, batches: readonly (readonly Write[])[]): Promise<boolean> {
+    if (!(await this.#addPartition(place))) return false
+    const sent: Promise<boolean>[] = []
+    for (const writes of batches) {
+      const baseSequence = this.#sequences.get(nameOf(place)) ?? 0
+      this.#sequences.set(nameOf(place), baseSequence + writes.length)
+      sent.push(this.#sendBatch(place, { writes, baseSequence, isPipelined: batches.length > 1 }))
+    }
+    const isWritten = (await Promise.all(sent)).every(Boolean)
+    if (!isWritten) this.#leftInFlight()
+    return isWritten
+  }
+
+  /** False: the transaction must be aborted. */
+  async sendOffset(
+    group: string,
+    place: Place,
+    offset: number,
+    metadata: string,
+  ): Promise<boolean> {
+    const { transactionalId, version } = this.#options
+    const common = { transactionalId, groupId: group, ...this.#identity }
+    if (version === 1) {
+      const added = await this.#retry(addOffsetsToTxn, {
+        ...{ to: { transactionalId }, version: 3, body: common },
+        errorOf: ({ errorCode }) => errorCode,
+      })
+      if (added.outcome !== 'NONE') return false
+      this.#added.add(group)
+    }
+    const partitions = [
+      { partitionIndex: place.partition, committedOffset: offset, committedMetadata: metadata },
+    ]
+    const { outcome, wasUnanswered } = await this.#retry(txnOffsetCommit, {
+      ...{ to: { group }, version: version === 2 ? 5 : 3, moment: 'offsets' },
+      body: { ...common, memberId: '', topics: [{ name: place.topic, partitions }] },
+      errorOf: ({ topics }) => topics[0]!.partitions[0]!.errorCode,
+    })
+    if (wasUnanswered) this.#leftInFlight()
+    return outcome === 'NONE'
+  }
+
+  async end(committed: boolean): Promise<EndResult> {
+    const { transactionalId, version } = this.#options
+    if (version === 1 && this.#added.size === 0) {
+      this.needsEpoch = true
+      return 'failed'
+    }
+    const { outcome, response, wasUnanswered } = await this.#retry(endTxn, {
+      ...{ to: { transactionalId }, version: version === 2 ? 5 : 3, moment: 'end' },
+      body: { transactionalId, ...this.#identity, committed },
+      errorOf: ({ errorCode }) => errorCode,
+    })
+    this.#added.clear()
+    if (wasUnanswered) this.#leftInFlight()
+    if (outcome !== 'NONE') {
+      this.needsEpoch = true
+      return FENCED.has(outcome) ? 'unknown' : 'failed'
+    }
+    if (version === 2) this.#adopt(response!)
+    return 'done'
+  }
+
+  #adopt({ producerId, producerEpoch }: TransactionalProducer['identity']): void {
+    this.#identity = { producerId, producerEpoch }
+    this.#sequences.clear()
+    this.#added.clear()
+  }
+
+  #leftInFlight(): void {
+    if (this.#options.version === 1) this.needsEpoch = true
+  }
+
+  async #addPartition(place: Place): Promise<boolean> {
+    const { transactionalId, version } = this.#options
+    if (version === 2 || this.#added.has(nameOf(place))) return true
+    const { outcome } = await this.#retry(addPartitionsToTxn, {
+      ...{ to: { transactionalId }, version: 3, moment: 'add' },
+      body: {
+        v3AndBelowTransactionalId: transactionalId,
+        v3AndBelowProducerId: this.#identity.producerId,
+        v3AndBelowProducerEpoch: this.#identity.producerEpoch,
+        v3AndBelowTopics: [{ name: place.topic, partitions: [place.partition] }],
+      },
+      errorOf: (response) =>
+        response.resultsByTopicV3AndBelow[0]!.resultsByPartition[0]!.partitionErrorCode,
+    })
+    if (outcome === 'NONE') this.#added.add(nameOf(place))
+    return outcome === 'NONE'
+  }
+
+  async #sendBatch(
+    place: Place,
+    batch: { writes: readonly Write[]; baseSequence: number; isPipelined: boolean },
+  ): Promise<boolean> {
+    const client = this.#client
+    const { transactionalId, version } = this.#options
+    const producer = { ...this.#identity, baseSequence: batch.baseSequence }
+    const records = builderOf(client, batch.writes).build({ producer, transactional: true })
+    for (;;) {
+      const { outcome, isRetriable, response } = await client.call(produce, {
+        ...{ to: place, version: version === 2 ? 12 : 9, moment: 'produce', mayDelay: true },
+        body: { transactionalId, ...produceBody(place, records) },
+        errorOf: ({ responses }) => responses[0]!.partitionResponses[0]!.errorCode,
+      })
+      if (outcome === 'NONE') {
+        const { baseOffset } = response!.responses[0]!.partitionResponses[0]!
+        for (const [i, write] of batch.writes.entries()) write.offset = baseOffset + i
+        client.world.acknowledged += batch.writes.length
+        return true
+      }
+      client.note(`Produce of ${batch.writes[0]?.token} to ${nameOf(place)}: ${outcome}`)
+      // One batch may have overtaken the other on its way.
+      if (outcome === 'OUT_OF_ORDER_SEQUENCE_NUMBER' && batch.isPipelined) return false
+      if (!isRetriable) expectRefusal('Produce', outcome)
+      // A delivery timeout leaves the batch in flight while the transaction is aborted.
+      if (!isRetriable || client.misbehaves(outcome === 'UNANSWERED' ? 0.5 : 0.05)) return false
+      await client.backOff()
+    }
+  }
+
+  /** Until it succeeds or is refused for good. */
+  async #retry<Request, Input, Response, ResponseInput>(
+    api: Api<Request, Input, Response, ResponseInput>,
+    call: Call<NoInfer<Input>, NoInfer<Response>>,
+  ): Promise<Reply<Response> & { readonly wasUnanswered: boolean }> {
+    for (let wasUnanswered = false; ; await this.#client.backOff()) {
+      const reply = await this.#client.call(api, { ...call, mayDelay: true })
+      const { outcome } = reply
+      wasUnanswered ||= outcome === 'UNANSWERED'
+      if (outcome === 'NONE') return { ...reply, wasUnanswered }
+      if (outcome !== 'UNSENT') this.#client.note(`${api.name}: ${outcome}`)
+      if (reply.isRetriable || outcome === 'CONCURRENT_TRANSACTIONS') continue
+      expectRefusal(api.name, outcome)
+      return { ...reply, wasUnanswered }
+    }
+  }
+}
+
+function expectRefusal(api: string, outcome: Outcome): void {
+  if (!FENCED.has(outcome) && !ABORTABLE.has(outcome))
+    throw new Error(`${api}: unexpected ${outcome}`)
+}
+
+/** The values are padded, so that segments fill within a seed. */
+export function builderOf({ chance, env }: Client, writes: readonly Write[]): BatchBuilder {
+  const builder = new BatchBuilder()
+  for (const { key, token } of writes) {
+    const value = Buffer.from(`${token}\n`.padEnd(chance.pick([20, 200, 900]), '.'))
+    builder.append({ key: Buffer.from(key), value, timestampMs: Math.floor(env.clock.nowMs()) })
+  }
+  return builder
+}
+
+export function produceBody({ topic, partition }: Place, records: Uint8Array) {
+  const topicData = [{ name: topic, partitionData: [{ index: partition, records }] }]
+  return { acks: -1, timeoutMs: 500, topicData }
+}

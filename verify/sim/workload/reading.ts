@@ -1,0 +1,138 @@
+// Fetch and ListOffsets for the workloads, and a read_committed consumer's filter as the Java client applies it.
+
+import { fetch } from '../../../src/protocol/messages/fetch.ts'
+import { listOffsets } from '../../../src/protocol/messages/list-offsets.ts'
+import * as header from '../../../src/records/batch-header.ts'
+import { recordsOf } from '../../../src/records/read.ts'
+import type { Client, Place } from './client.ts'
+
+export interface Entry {
+  readonly offset: number
+  readonly key: string
+  /** The first line of the value, which is unique within a seed. */
+  readonly token: string
+}
+
+export interface Batch {
+  readonly offset: number
+  readonly nextOffset: number
+  readonly producerId: number
+  readonly producerEpoch: number
+  readonly isTransactional: boolean
+  readonly marker?: { readonly outcome: 'commit' | 'abort'; readonly coordinatorEpoch: number }
+  readonly entries: readonly Entry[]
+}
+
+export interface Fetched {
+  readonly batches: readonly Batch[]
+  /** From the fetch offset on; for read_committed without those that the response lists as aborted. */
+  readonly entries: readonly Entry[]
+  readonly nextOffset: number
+  readonly highWatermark: number
+  readonly lastStableOffset: number
+}
+
+export type Isolation = 'committed' | 'uncommitted'
+
+const textOf = (bytes: Uint8Array | null): string => Buffer.from(bytes ?? []).toString('latin1')
+
+export function parseBatches(bytes: Uint8Array): Batch[] {
+  return Array.from(header.batchesIn(bytes), (at): Batch => {
+    const records = [...recordsOf(bytes, at)]
+    const batch = {
+      offset: header.baseOffsetAt(bytes, at),
+      nextOffset: header.nextOffsetAt(bytes, at),
+      producerId: header.producerIdAt(bytes, at),
+      producerEpoch: header.producerEpochAt(bytes, at),
+      isTransactional: header.isTransactionalAt(bytes, at),
+    }
+    if (!header.isControlAt(bytes, at)) {
+      const entries = records.map(({ offset, key, value }) => {
+        return { offset, key: textOf(key), token: textOf(value).split('\n', 1)[0]! }
+      })
+      return { ...batch, entries }
+    }
+    // Compaction may have emptied it.
+    const { key, value } = records[0] ?? {}
+    if (!key || !value) return { ...batch, entries: [] }
+    const outcome = header.int16At(key, 2) === 1 ? 'commit' : 'abort'
+    return {
+      ...batch,
+      entries: [],
+      marker: { outcome, coordinatorEpoch: header.int32At(value, 2) },
+    }
+  })
+}
+
+export interface FetchOptions {
+  readonly from: number
+  readonly isolation: Isolation
+  readonly maxBytes?: number
+  readonly maxWaitMs?: number
+}
+
+/** One attempt. `trimmed`: the offset is out of range. Undefined: it failed, and may succeed later. */
+export async function fetchOnce(
+  client: Client,
+  place: Place,
+  { from, isolation, maxBytes = 1 << 20, maxWaitMs = 0 }: FetchOptions,
+): Promise<Fetched | 'trimmed' | undefined> {
+  const partitions = [
+    { partition: place.partition, fetchOffset: from, partitionMaxBytes: maxBytes },
+  ]
+  const { outcome, isRetriable, response } = await client.call(fetch, {
+    ...{ to: place, version: 12 },
+    body: {
+      ...{ maxWaitMs, minBytes: 1, isolationLevel: isolation === 'committed' ? 1 : 0 },
+      topics: [{ topic: place.topic, partitions }],
+    },
+    errorOf: ({ errorCode, responses }) => errorCode || responses[0]!.partitions[0]!.errorCode,
+  })
+  if (isRetriable) return undefined
+  if (outcome === 'OFFSET_OUT_OF_RANGE') return 'trimmed'
+  if (outcome !== 'NONE') throw new Error(`Fetch: unexpected ${outcome}`)
+  const data = response!.responses[0]!.partitions[0]!
+  const batches = parseBatches(data.records ?? new Uint8Array(0))
+  return {
+    batches,
+    entries: withoutAborted(batches, data.abortedTransactions ?? []).filter(
+      ({ offset }) => offset >= from,
+    ),
+    nextOffset: Math.max(from, batches.at(-1)?.nextOffset ?? from),
+    highWatermark: data.highWatermark,
+    lastStableOffset: data.lastStableOffset,
+  }
+}
+
+/** A listed transaction hides its producer's batches from its first offset up to the next abort marker. */
+function withoutAborted(
+  batches: readonly Batch[],
+  aborted: readonly { readonly producerId: number; readonly firstOffset: number }[],
+): Entry[] {
+  const ahead = aborted.toSorted((a, b) => a.firstOffset - b.firstOffset)
+  const hidden = new Set<number>()
+  return batches.flatMap(({ nextOffset, producerId, isTransactional, marker, entries }) => {
+    while (ahead.length > 0 && ahead[0]!.firstOffset < nextOffset)
+      hidden.add(ahead.shift()!.producerId)
+    if (marker?.outcome === 'abort') hidden.delete(producerId)
+    return isTransactional && hidden.has(producerId) ? [] : entries
+  })
+}
+
+/** Retries until it has the log start offset, the last stable offset or the high watermark. */
+export async function offsetOf(
+  client: Client,
+  place: Place,
+  which: 'start' | 'stable' | 'end',
+): Promise<number> {
+  const partitions = [{ partitionIndex: place.partition, timestamp: which === 'start' ? -2 : -1 }]
+  const { topics } = await client.insist(listOffsets, {
+    ...{ to: place, version: 6 },
+    body: {
+      ...{ replicaId: -1, isolationLevel: which === 'stable' ? 1 : 0 },
+      topics: [{ name: place.topic, partitions }],
+    },
+    errorOf: (response) => response.topics[0]!.partitions[0]!.errorCode,
+  })
+  return topics[0]!.partitions[0]!.offset
+}
