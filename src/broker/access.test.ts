@@ -10,6 +10,7 @@ import { servedApis } from './api-table.ts'
 import type { Services } from './services.ts'
 import { type AccessCase, accessCases } from './testing/access-cases.ts'
 import { accessRig, allGroups, right, type Rule } from './testing/access-rig.ts'
+import { beginTransaction } from './testing/begin-transaction.ts'
 import type { RawClient } from './testing/raw-client.ts'
 
 async function codesOf(
@@ -82,6 +83,7 @@ test('each API asks for the rights that its entry in the table states, and for n
     () => true,
   ]
   assert.equal(table.length, names.length)
+  await beginTransaction(rig, 'open', 'there')
   for (const { name, needs } of table) {
     authorizer.asked.clear()
     for (const may of rules) {

@@ -39,7 +39,6 @@ import { InitProducerIdHandler } from './handlers/init-producer-id.ts'
 import { ListConfigResourcesHandler } from './handlers/list-config-resources.ts'
 import { ListOffsetsHandler } from './handlers/list-offsets.ts'
 import { ListPartitionReassignmentsHandler } from './handlers/list-partition-reassignments.ts'
-import { ListTransactionsHandler } from './handlers/list-transactions.ts'
 import { MetadataHandler } from './handlers/metadata.ts'
 import { OffsetForLeaderEpochHandler } from './handlers/offset-for-leader-epoch.ts'
 import { ProduceHandler } from './handlers/produce.ts'
@@ -223,11 +222,9 @@ function clusterApis(services: Services) {
     DescribeCluster: served(APIS.DescribeCluster, new DescribeClusterHandler(services), {
       each: { cluster: [describe] },
     }),
-    // Of transactional ids, which there are none of: each will need `describe`.
     DescribeProducers: served(APIS.DescribeProducers, new DescribeProducersHandler(services), {
       each: { topic: [read] },
     }),
-    ListTransactions: served(APIS.ListTransactions, new ListTransactionsHandler(), 'nothing'),
   } satisfies Partial<ApiTable>
 }
 

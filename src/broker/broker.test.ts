@@ -192,11 +192,6 @@ test('a duplicate of an idempotent producer is answered with the original offset
   // Where it is has been forgotten.
   const late = await produce(client, 'once', batch())
   assert.deepEqual([late.errorCode, late.baseOffset], [ErrorCode.DUPLICATE_SEQUENCE_NUMBER, -1])
-  const transactional = await client.send(APIS.InitProducerId, 4, {
-    transactionalId: 't',
-    transactionTimeoutMs: 1000,
-  })
-  assert.equal(transactional.errorCode, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
 })
 
 test('a fetch waits for data, for as long as it may', async (t) => {

@@ -5,6 +5,7 @@
 
 import { asNodeId, type NodeId } from '../base/brand.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
+import type { Calls } from '../cluster/calls.ts'
 import type { MetadataView } from '../controller/metadata-view.ts'
 import type { Env } from '../env/env.ts'
 import type { Connection, NetAddress } from '../env/network.ts'
@@ -14,6 +15,7 @@ import type { LogHost } from '../replicated/replicated-log.ts'
 import type { Authorizer } from '../security/authorizer.ts'
 import { asksForLogin, type SecurityProtocol } from '../security/security-protocol.ts'
 import { nodePrincipal } from '../security/principal.ts'
+import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts'
 import { servedApis } from './api-table.ts'
 import { ClientListener } from './client-listener.ts'
 import { ClusterView } from './cluster-view.ts'
@@ -29,6 +31,7 @@ import { ListenerLogins } from './login/listener-logins.ts'
 import { loginsOf } from './login/logins.ts'
 import { PasswordChecks } from './login/password-checks.ts'
 import { Revocations } from './login/revocations.ts'
+import { endsRestore, openTransactions } from './open-transactions.ts'
 import { type OlderRecordsOf, Partitions } from './partitions.ts'
 import { ProducerIds } from './producer-ids.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
@@ -56,6 +59,8 @@ export interface BrokerOptions {
   readonly controller: MetadataView
   readonly groups: GroupApi & GroupCoordinatorControl
   readonly authorizer: Authorizer
+  /** RPCs to and from the other nodes. Absent: there are none. */
+  readonly calls?: Pick<Calls, 'call' | 'handle'> | undefined
   /** Absent: this node has no object store. */
   readonly olderRecordsOf?: OlderRecordsOf | undefined
   /** Absent: nothing is counted. */
@@ -83,6 +88,7 @@ export class Broker {
   readonly cluster: ClusterView
   /** One after the other, whichever way they come. */
   readonly passwords: PasswordChecks
+  readonly transactions: TransactionCoordinator
   readonly #services: Services
   readonly #listeners: readonly ClientListener[]
   /** For the nodes themselves, which answer others with what they ask here. */
@@ -98,32 +104,13 @@ export class Broker {
   readonly #throttling: Throttling
 
   constructor(options: BrokerOptions) {
-    const { env, host, controller, groups, authorizer } = options
+    const { env, host, controller, authorizer } = options
     const config = controller.brokerConfigs()
     const nodeId: NodeId = asNodeId(options.nodeId)
     this.partitions = new Partitions({ ...options, nodeId, metadata: controller })
     this.cluster = new ClusterView({ nodeId, metadata: controller, host })
-    this.#services = {
-      env,
-      authorizer,
-      get config() {
-        return controller.brokerConfigs()
-      },
-      host,
-      controller,
-      groups,
-      partitions: this.partitions,
-      cluster: this.cluster,
-      deadlines: new Deadlines(env),
-      longPolls: new Deadlines(env),
-      fetchSessions: new FetchSessions({
-        clock: env.clock,
-        random: env.random,
-        slotsMax: config['max.incremental.fetch.session.cache.slots'],
-      }),
-      producerIds: new ProducerIds(controller),
-      tokenSecrets: new TokenSecrets(controller),
-    }
+    this.#services = openServices(options, this)
+    this.transactions = this.#services.transactions
     this.#balance = new LeaderBalance({ env, host, metadata: controller })
     this.#housekeeping = new Housekeeping(this.#services)
     const bytesMax = config['chronik.inflight.bytes.max']
@@ -192,8 +179,10 @@ export class Broker {
   async open(): Promise<void> {
     await this.partitions.start()
     this.#housekeeping.start()
+    this.transactions.start()
     this.#stopListening = this.#services.controller.onChange((change) => {
       if (change.brokerConfigsChanged) this.#housekeeping.configsChanged()
+      if (endsRestore(change)) this.transactions.checkLocalOrphans()
       if (change.clientQuotasChanged) this.#throttling.changed()
       // Who waits for records may have lost the right to read them: the next fetch is asked for anew.
       if (change.accessRulesChanged) this.#services.longPolls.expire()
@@ -271,6 +260,38 @@ export class Broker {
     this.#housekeeping.close()
     this.#services.deadlines.close()
     this.#services.longPolls.close()
+    this.transactions.close()
     this.partitions.close()
+  }
+}
+
+/** What the request handlers work with. */
+function openServices(
+  options: BrokerOptions,
+  { partitions, cluster }: Pick<Services, 'partitions' | 'cluster'>,
+): Services {
+  const { env, host, controller, groups, authorizer } = options
+  const producerIds = new ProducerIds(controller)
+  return {
+    env,
+    authorizer,
+    get config() {
+      return controller.brokerConfigs()
+    },
+    host,
+    controller,
+    groups,
+    transactions: openTransactions({ ...options, partitions, producerIds }),
+    partitions,
+    cluster,
+    deadlines: new Deadlines(env),
+    longPolls: new Deadlines(env),
+    fetchSessions: new FetchSessions({
+      clock: env.clock,
+      random: env.random,
+      slotsMax: controller.brokerConfigs()['max.incremental.fetch.session.cache.slots'],
+    }),
+    producerIds,
+    tokenSecrets: new TokenSecrets(controller),
   }
 }

@@ -6,6 +6,7 @@ import type { Env } from '../env/env.ts'
 import type { GroupApi, GroupCoordinatorControl } from '../groups/group-api.ts'
 import type { LogHost } from '../replicated/replicated-log.ts'
 import type { Authorizer } from '../security/authorizer.ts'
+import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts'
 import type { ClusterView } from './cluster-view.ts'
 import type { Deadlines } from './deadlines.ts'
 import type { FetchSessions } from './fetch-sessions.ts'
@@ -22,6 +23,7 @@ export interface Services {
   readonly host: LogHost
   readonly controller: MetadataView
   readonly groups: GroupApi & GroupCoordinatorControl
+  readonly transactions: TransactionCoordinator
   readonly cluster: ClusterView
   readonly partitions: Partitions
   /** When requests in work are answered as timed out. */

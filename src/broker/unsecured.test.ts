@@ -70,21 +70,3 @@ test('what has configs is listed by type', async (t) => {
   assert.deepEqual(await list(1, [8, 16, 32]), [])
   assert.equal(await list(1, [2, 99]), ErrorCode.UNSUPPORTED_VERSION)
 })
-
-test('a transactional producer hears at once, and finally, that there are no transactions', async (t) => {
-  const rig = await rigFor(t)
-  const client = await rig.connect()
-  const [coordinator] = (
-    await client.send(rig.APIS.FindCoordinator, 4, { keyType: 1, coordinatorKeys: ['shop'] })
-  ).coordinators
-  assert.equal(coordinator?.errorCode, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
-  assert.match(coordinator.errorMessage ?? '', /no transactions yet: create .* without a trans/)
-  await client.send(rig.APIS.FindCoordinator, 1, { keyType: 1, key: 'shop' })
-  const told = rig.log.lines.filter(({ message }) =>
-    message.includes('transactions are not supported'),
-  )
-  assert.deepEqual(
-    told.map(({ fields }) => fields['transactionalId']),
-    ['shop'],
-  )
-})

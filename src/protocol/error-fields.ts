@@ -6,7 +6,8 @@ import type { StructNode, TypeNode } from './schema.ts'
 /** Tells every code but 0 (none). */
 export type ErrorFinder = (response: unknown, tell: (code: number) => void) => void
 
-const ERROR_FIELD = 'errorCode'
+/** AddPartitionsToTxn has a name of its own for it. */
+const ERROR_FIELDS: readonly string[] = ['errorCode', 'partitionErrorCode']
 
 export function errorFinder(node: StructNode): ErrorFinder {
   return finderOf(node) ?? (() => {})
@@ -37,16 +38,16 @@ function inArray(find: ErrorFinder | undefined): ErrorFinder | undefined {
 }
 
 function inStruct({ fields }: StructNode): ErrorFinder | undefined {
-  const hasOwn = fields.some(({ name }) => name === ERROR_FIELD)
+  const ownName = fields.find(({ name }) => ERROR_FIELDS.includes(name))?.name
   const parts = fields.flatMap(({ name, type }) => {
     const find = finderOf(type)
     return find === undefined ? [] : [{ name, find }]
   })
-  if (!hasOwn && parts.length === 0) return undefined
+  if (ownName === undefined && parts.length === 0) return undefined
   return (struct, tell) => {
     // A writer may leave out fields that have a default.
     const values = struct as Readonly<Record<string, unknown>>
-    const own = values[ERROR_FIELD]
+    const own = ownName === undefined ? undefined : values[ownName]
     if (typeof own === 'number' && own !== 0) tell(own)
     for (let i = 0; i < parts.length; i++) {
       const { name, find } = parts[i]!

@@ -16,6 +16,7 @@ export type AuditAction =
   | 'group.delete'
   | 'offsets.reset'
   | 'offsets.delete'
+  | 'transaction.abort'
   | 'acl.create'
   | 'acl.delete'
   | 'user.upsert'

@@ -230,7 +230,10 @@ async function startParts(options: ChronikOptions, closing: Closing): Promise<Pa
   })
   const olderRecordsOf = objects && ((of: ReplicatedLog) => objects.recordsOf(of))
   const shared = { env, nodeId, host, controller, groups, metrics, authorizer, olderRecordsOf }
-  const broker = newBroker(options, certificates.listeners, shared)
+  const broker = newBroker(options, certificates.listeners, {
+    ...shared,
+    calls: node.cluster.calls,
+  })
   closing.add('broker', () => broker.close())
   declareClusterMetrics(metrics, {
     ...{ nodeId, host, controller, groups },

@@ -156,13 +156,24 @@ const kafkaOnly: readonly KafkaOnly[] = [
     why: 'replication quotas are not supported',
   },
   {
-    names: [
-      'transaction.',
-      'transactional.id.expiration.ms',
-      'add.partitions.to.txn.retry.backoff.ms',
-      'add.partitions.to.txn.retry.backoff.max.ms',
-    ],
-    why: 'transactions are not supported yet',
+    names: ['add.partitions.to.txn.retry.backoff.ms', 'add.partitions.to.txn.retry.backoff.max.ms'],
+    why: 'the transaction coordinator holds such a request until it can go on, so nothing is retried',
+  },
+  {
+    names: ['transaction.partition.verification.enable'],
+    why: 'partitions always verify a transaction with its coordinator',
+  },
+  {
+    names: ['transaction.state.log.min.isr'],
+    why: 'transaction state is committed once a majority of its replicas has fsynced it',
+  },
+  {
+    names: ['transaction.state.log.load.buffer.size'],
+    why: 'every replica keeps the transaction state in memory, so a new coordinator loads nothing',
+  },
+  {
+    names: ['transaction.two.phase.commit.enable'],
+    why: 'two-phase commit (KIP-939) is not supported',
   },
   {
     names: [

@@ -1,7 +1,39 @@
 // The handlers of transactions, with the ACL operations that each needs.
 
+import { APIS } from '../../protocol/apis.ts'
+import { AclOperation } from '../../security/rights.ts'
+import { served } from '../dispatcher.ts'
+import { AddOffsetsToTxnHandler } from '../handlers/transactions/add-offsets-to-txn.ts'
+import { AddPartitionsToTxnHandler } from '../handlers/transactions/add-partitions-to-txn.ts'
+import { DescribeTransactionsHandler } from '../handlers/transactions/describe-transactions.ts'
+import { EndTxnHandler } from '../handlers/transactions/end-txn.ts'
+import { ListTransactionsHandler } from '../handlers/transactions/list-transactions.ts'
+import { WriteTxnMarkersHandler } from '../handlers/transactions/write-txn-markers.ts'
 import type { Services } from '../services.ts'
 
-export function transactionApis(_services: Services) {
-  return {}
+const { read, write, describe, alter, clusterAction } = AclOperation
+
+export function transactionApis(services: Services) {
+  return {
+    AddPartitionsToTxn: served(APIS.AddPartitionsToTxn, new AddPartitionsToTxnHandler(services), {
+      each: { transactionalId: [write], topic: [write], cluster: [clusterAction] },
+    }),
+    AddOffsetsToTxn: served(APIS.AddOffsetsToTxn, new AddOffsetsToTxnHandler(services), {
+      each: { transactionalId: [write], group: [read] },
+    }),
+    EndTxn: served(APIS.EndTxn, new EndTxnHandler(services), {
+      each: { transactionalId: [write] },
+    }),
+    WriteTxnMarkers: served(APIS.WriteTxnMarkers, new WriteTxnMarkersHandler(services), {
+      each: { cluster: [alter, clusterAction] },
+    }),
+    DescribeTransactions: served(
+      APIS.DescribeTransactions,
+      new DescribeTransactionsHandler(services),
+      { each: { transactionalId: [describe], topic: [describe] } },
+    ),
+    ListTransactions: served(APIS.ListTransactions, new ListTransactionsHandler(services), {
+      each: { transactionalId: [describe] },
+    }),
+  }
 }

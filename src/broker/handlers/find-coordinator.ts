@@ -1,10 +1,12 @@
-// FindCoordinator: the node that leads the partition of `__consumer_offsets` in which a group lives.
+// FindCoordinator: the node that leads the partition of an internal topic which holds a group or a transactional id.
 
-import { OFFSETS_TOPIC } from '../../controller/metadata-image.ts'
+import { Level, LEVEL_FEATURE } from '../../base/format-level.ts'
+import { levelOf, OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../controller/metadata-image.ts'
 import { ErrorCode, errorMessage as messageOf } from '../../protocol/error-codes.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { findCoordinator } from '../../protocol/messages/find-coordinator.ts'
+import { shortened } from '../../security/audit.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
@@ -19,18 +21,13 @@ const GROUP = 0
 const TRANSACTION = 1
 const BATCHED_SINCE = 4
 const LOG_INTERVAL_MS = 60_000
-/**
- * The error is the one that librdkafka and the Java client both take for final and show with its message; after most others
- * librdkafka asks again for ever.
- */
-const NO_TRANSACTIONS =
-  'This cluster has no transactions yet: create the producer without a transactional.id.'
+const NEEDS_UPGRADE = `Transactions need ${LEVEL_FEATURE} ${Level.TRANSACTIONS}: upgrade all nodes, then run "chronik cluster upgrade".`
 
 export class FindCoordinatorHandler implements ApiHandler<Request, Response> {
   readonly notes =
-    'FindCoordinator finds group coordinators, singly or in batches. The first FindCoordinator request creates ' +
-    '`__consumer_offsets`. There are no transaction or share coordinators yet: a transactional producer immediately gets ' +
-    'a fatal error.'
+    'FindCoordinator finds group and transaction coordinators, singly or in batches. The first request of each kind ' +
+    'creates `__consumer_offsets` or `__transaction_state`. Below the feature level of transactions, a transactional ' +
+    'producer immediately gets a fatal error. Share coordinators (key type 2), which only brokers look up, are not offered.'
   readonly #services: Services
   readonly #quietLog: QuietLog
 
@@ -70,32 +67,43 @@ export class FindCoordinatorHandler implements ApiHandler<Request, Response> {
   async #find(context: RequestContext, keyType: number, key: string): Promise<Coordinator> {
     const refusal = this.#refusalOf(context, keyType, key)
     if (refusal !== undefined) return refused(key, refusal, messageOf(refusal))
-    if (keyType === TRANSACTION) {
-      // Not every client shows the message.
-      this.#quietLog.warn('a client was refused: transactions are not supported yet', {
-        client: context.clientHost,
-        clientId: context.clientId,
-        transactionalId: key,
-      })
-      return refused(key, ErrorCode.CLUSTER_AUTHORIZATION_FAILED, NO_TRANSACTIONS)
+    if (keyType !== GROUP && keyType !== TRANSACTION) {
+      const message = `The coordinator type ${keyType} is not supported; use 0 (group) or 1 (transaction).`
+      return refused(key, ErrorCode.INVALID_REQUEST, message)
     }
-    if (keyType !== GROUP) {
-      return refused(
-        key,
-        ErrorCode.INVALID_REQUEST,
-        `coordinators of type ${keyType} are not supported yet; only group coordinators (0) are`,
-      )
-    }
-    const { groups, controller, cluster } = this.#services
-    const { errorCode, errorMessage, partition } = await groups.findCoordinator(key)
+    const tooEarly = keyType === TRANSACTION ? await this.#refusalByLevel(context, key) : undefined
+    if (tooEarly !== undefined) return tooEarly
+    const { groups, transactions, controller, cluster } = this.#services
+    const [coordinator, topicName] =
+      keyType === GROUP ? [groups, OFFSETS_TOPIC] : [transactions, TRANSACTIONS_TOPIC]
+    const { errorCode, errorMessage, partition } = await coordinator.findCoordinator(key)
     if (errorCode !== ErrorCode.NONE) return refused(key, errorCode, errorMessage)
-    await untilOpen(this.#services, [OFFSETS_TOPIC])
-    const topic = controller.image.topics.get(OFFSETS_TOPIC)
+    await untilOpen(this.#services, [topicName])
+    const topic = controller.image.topics.get(topicName)
     const leader = topic === undefined ? -1 : cluster.leadership(topic, partition).leaderId
     const node = cluster.node(leader, context.listener)
     if (node === undefined) return refused(key, ErrorCode.COORDINATOR_NOT_AVAILABLE, null)
     const { nodeId, host, port } = node
     return { key, nodeId, host, port, errorCode: ErrorCode.NONE, errorMessage: null }
+  }
+
+  /** Undefined: the active feature level has transactions. */
+  async #refusalByLevel(context: RequestContext, key: string): Promise<Coordinator | undefined> {
+    const { controller } = this.#services
+    const hasLevel = (): boolean => levelOf(controller.image) >= Level.TRANSACTIONS
+    if (hasLevel()) return undefined
+    // The refusal is final, so it must not rest on stale metadata.
+    const { errorCode } = await controller.catchUp()
+    if (hasLevel()) return undefined
+    if (errorCode !== ErrorCode.NONE) return refused(key, ErrorCode.COORDINATOR_NOT_AVAILABLE, null)
+    // Not every client shows the message.
+    this.#quietLog.warn('a transactional producer was refused: the feature level is too low', {
+      client: context.clientHost,
+      clientId: context.clientId,
+      transactionalId: shortened(key),
+    })
+    // librdkafka and the Java client both take this error for final and show its message. After most others librdkafka retries for ever.
+    return refused(key, ErrorCode.CLUSTER_AUTHORIZATION_FAILED, NEEDS_UPGRADE)
   }
 }
 

@@ -1,4 +1,4 @@
-// InitProducerId: a producer id for an idempotent producer (KIP-98).
+// InitProducerId: a producer id and epoch, for an idempotent or a transactional producer (KIP-98, KIP-360).
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
@@ -8,32 +8,34 @@ import { AclOperation, AclResource } from '../../security/rights.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
+import { fencedErrorFor, mayUseTransactionalId } from './transactions/transaction-access.ts'
 
 type Request = RequestOf<typeof initProducerId>
 type Response = ResponseInputOf<typeof initProducerId>
+type Needed = Pick<Services, 'producerIds' | 'authorizer' | 'transactions'>
+
+const FENCED_SINCE = 4
 
 export class InitProducerIdHandler implements ApiHandler<Request, Response> {
   readonly notes =
     'An idempotent producer always gets a new producer id with epoch 0, even if it sends its previous id (KIP-360). ' +
-    'Transactional ids are rejected, because transactions are not supported yet. `chronik restore` uses a ' +
+    'With a transactional id, the request aborts an open transaction and waits up to 2 s for that before it fails with ' +
+    'CONCURRENT_TRANSACTIONS. Two-phase commit (KIP-939) is not supported. `chronik restore` uses a ' +
     'Chronik-specific tagged field (10000) to tell the cluster which producer ids are already in use.'
-  readonly #services: Pick<Services, 'producerIds' | 'authorizer'>
+  readonly #services: Needed
 
-  constructor(services: Pick<Services, 'producerIds' | 'authorizer'>) {
+  constructor(services: Needed) {
     this.#services = services
   }
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     const refusal = this.#refusalOf(context, request.transactionalId)
     if (refusal !== undefined) return this.failed(request, refusal)
-    // Final to a transactional producer, as FindCoordinator's answer, which most have had before.
-    if (request.transactionalId !== null) {
-      return this.failed(request, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
-    }
-    const { producerId, producerEpoch } = request
+    const { transactionalId, producerId, producerEpoch } = request
     if ((producerId === -1) !== (producerEpoch === -1)) {
       return this.failed(request, ErrorCode.INVALID_REQUEST)
     }
+    if (transactionalId !== null) return this.#initTransactions(context, request, transactionalId)
     const { usedBelow } = request
     if (usedBelow > 0) {
       const { authorizer, producerIds } = this.#services
@@ -52,13 +54,27 @@ export class InitProducerIdHandler implements ApiHandler<Request, Response> {
     }
   }
 
+  async #initTransactions(
+    context: RequestContext,
+    request: Request,
+    id: string,
+  ): Promise<Response> {
+    const { producerId, producerEpoch, transactionTimeoutMs: timeoutMs } = request
+    const expected = producerId === -1 ? undefined : { producerId, producerEpoch }
+    const { errorCode, producer } = await this.#services.transactions.init(id, {
+      timeoutMs,
+      expected,
+    })
+    if (producer !== undefined) return { throttleTimeMs: 0, errorCode, ...producer }
+    return this.failed(request, fencedErrorFor(errorCode, context.version, FENCED_SINCE))
+  }
+
   /** Who may write any topic at all may do so idempotently. */
   #refusalOf(context: RequestContext, transactionalId: string | null): ErrorCode | undefined {
     const { authorizer } = this.#services
     const { write, idempotentWrite } = AclOperation
     if (transactionalId !== null) {
-      const { transactionalId: resource } = AclResource
-      return authorizer.allows(context, write, resource, transactionalId)
+      return mayUseTransactionalId(authorizer, context, transactionalId)
         ? undefined
         : ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
     }

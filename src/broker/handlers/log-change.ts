@@ -18,6 +18,7 @@ const CHANGES = {
   groupsDeleted: ['group.delete', 'groups deleted', 'groups'],
   offsetsReset: ['offsets.reset', 'offsets committed from outside the group', 'offsets'],
   offsetsDeleted: ['offsets.delete', 'committed offsets deleted', 'partitions'],
+  transactionsAborted: ['transaction.abort', 'transactions aborted', 'transactions'],
   aclsCreated: ['acl.create', 'ACLs created', 'rules'],
   aclsDeleted: ['acl.delete', 'ACLs deleted', 'rules'],
   credentialsSet: ['user.upsert', 'SCRAM credentials set', 'users'],

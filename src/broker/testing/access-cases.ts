@@ -36,6 +36,7 @@ const ofNodeAndGroup = [
   { resourceType: 32, resourceName: 'g', configs: [] },
 ]
 const member = { groupId: 'g', memberId: 'm', generationId: 1 }
+const producer = { transactionalId: 'x', producerId: 1, producerEpoch: 0 }
 const filter = {
   resourceTypeFilter: 1,
   resourceNameFilter: null,
@@ -285,6 +286,39 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
       request: { topics: topics.map(({ name }) => ({ name, partitionIndexes: [0] })) },
       refused: [TOPIC],
     },
+  ],
+  AddPartitionsToTxn: [
+    {
+      versions: [0, 3],
+      request: {
+        ...{ v3AndBelowTransactionalId: 'x', v3AndBelowProducerId: 1, v3AndBelowProducerEpoch: 0 },
+        v3AndBelowTopics: [{ name: 'there', partitions: [0] }],
+      },
+      refused: [TRANSACTIONAL_ID],
+    },
+    // Kafka answers CLUSTER here: it keeps these versions for brokers.
+    {
+      request: { transactions: [{ ...producer, topics: [{ name: 'there', partitions: [0] }] }] },
+      refused: [TRANSACTIONAL_ID],
+    },
+  ],
+  AddOffsetsToTxn: [{ request: { ...producer, groupId: 'g' }, refused: [TRANSACTIONAL_ID] }],
+  EndTxn: [{ request: { ...producer, committed: true }, refused: [TRANSACTIONAL_ID] }],
+  WriteTxnMarkers: [
+    {
+      request: {
+        markers: [
+          {
+            ...{ producerId: 1, producerEpoch: 0, transactionResult: false, coordinatorEpoch: 0 },
+            topics: [{ name: 'there', partitionIndexes: [0] }],
+          },
+        ],
+      },
+      refused: [CLUSTER],
+    },
+  ],
+  DescribeTransactions: [
+    { request: { transactionalIds: ['x', 'open'] }, refused: [TRANSACTIONAL_ID] },
   ],
   ListTransactions: [{ request: { stateFilters: [], producerIdFilters: [] }, refused: [] }],
   ListConfigResources: [{ request: { resourceTypes: [] }, refused: [CLUSTER] }],

@@ -9,6 +9,7 @@ import {
 import { groupMetadataKey, groupMetadataValue } from '../persisted/group-metadata.ts'
 import { offsetCommitKey, offsetCommitValue } from '../persisted/offset-commit.ts'
 import { SHARE_GROUP_RECORDS } from '../persisted/share-group.ts'
+import { transactionLogKey, transactionLogValue } from '../persisted/transaction-log.ts'
 
 export const MESSAGES: readonly MessageFormat<unknown, unknown>[] = [
   ...Object.values(APIS).flatMap((api): MessageFormat<unknown, unknown>[] => [
@@ -21,6 +22,8 @@ export const MESSAGES: readonly MessageFormat<unknown, unknown>[] = [
   groupMetadataValue,
   offsetCommitKey,
   offsetCommitValue,
+  transactionLogKey,
+  transactionLogValue,
   ...SHARE_GROUP_RECORDS,
 ]
 

@@ -122,6 +122,7 @@ export class SimCluster {
       },
       config: {
         'offsets.topic.num.partitions': '3',
+        'transaction.state.log.num.partitions': '3',
         'group.initial.rebalance.delay.ms': '50',
         ...this.#config,
         ...this.configs.get(id),

@@ -1,0 +1,141 @@
+// AddPartitionsToTxn: adds partitions to a transaction, all or none; from version 4 for several transactions, or only to verify.
+
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
+import type { addPartitionsToTxn } from '../../../protocol/messages/add-partitions-to-txn.ts'
+import { allowsOnCluster, quietly } from '../../../security/authorizer.ts'
+import { AclOperation, AclResource } from '../../../security/rights.ts'
+import { partitionsByTopic } from '../../../transactions/transaction-metadata.ts'
+import type { ApiHandler } from '../../dispatcher.ts'
+import type { RequestContext } from '../../handler.ts'
+import type { Services } from '../../services.ts'
+import { fencedErrorFor, mayUseTransactionalId } from './transaction-access.ts'
+
+type Request = RequestOf<typeof addPartitionsToTxn>
+type Response = ResponseInputOf<typeof addPartitionsToTxn>
+type Transaction = Request['transactions'][number]
+type ErrorOf = (topic: string, partition: number) => ErrorCode
+type Needed = Pick<Services, 'authorizer' | 'transactions' | 'controller'>
+
+const FENCED_SINCE = 2
+const BATCHED_SINCE = 4
+const ABORTABLE_SINCE = 5
+
+export class AddPartitionsToTxnHandler implements ApiHandler<Request, Response> {
+  readonly notes =
+    'Kafka reserves versions 4 and 5 for brokers and requires ClusterAction. Chronik also accepts them with the ACLs of ' +
+    'the earlier versions, Write on the transactional id and on the topics, because some clients send the highest ' +
+    'version. While the previous transaction completes, the request waits up to 2 s before it fails with ' +
+    'CONCURRENT_TRANSACTIONS.'
+  readonly #services: Needed
+
+  constructor(services: Needed) {
+    this.#services = services
+  }
+
+  async handle(context: RequestContext, request: Request): Promise<Response> {
+    const isBroker =
+      context.version >= BATCHED_SINCE &&
+      allowsOnCluster(quietly(this.#services.authorizer), context, AclOperation.clusterAction)
+    const asked = transactionsOf(context, request)
+    const errors = await Promise.all(asked.map((one) => this.#handleOne(context, one, isBroker)))
+    return responseOf(context, asked, errors)
+  }
+
+  failed(request: Request, error: ErrorCode, context: RequestContext): Response {
+    const asked = transactionsOf(context, request)
+    const errors = asked.map(() => () => error)
+    return { ...responseOf(context, asked, errors), errorCode: error }
+  }
+
+  async #handleOne(
+    context: RequestContext,
+    asked: Transaction,
+    isBroker: boolean,
+  ): Promise<ErrorOf> {
+    const { authorizer, transactions, controller } = this.#services
+    const { transactionalId, producerId, producerEpoch, topics } = asked
+    if (!isBroker && !mayUseTransactionalId(authorizer, context, transactionalId)) {
+      return () => ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
+    }
+    const mayWrite = (topic: string): boolean =>
+      isBroker || authorizer.allows(context, AclOperation.write, AclResource.topic, topic)
+    const denied = new Set(topics.map(({ name }) => name).filter((name) => !mayWrite(name)))
+    const problemOf: ErrorOf = (topic, partition) => {
+      if (denied.has(topic)) return ErrorCode.TOPIC_AUTHORIZATION_FAILED
+      const exists = controller.image.topics.get(topic)?.partitions[partition] !== undefined
+      return exists ? ErrorCode.NONE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    }
+    const hasProblem = (): boolean =>
+      topics.some(({ name, partitions }) => partitions.some((index) => problemOf(name, index)))
+    // The client may have heard of a new topic from a node whose metadata is ahead.
+    if (denied.size === 0 && hasProblem()) await controller.catchUp()
+    if (hasProblem()) {
+      return (topic, partition) => problemOf(topic, partition) || ErrorCode.OPERATION_NOT_ATTEMPTED
+    }
+    if (asked.verifyOnly) return this.#verify(asked)
+    const partitions = partitionsByTopic(distinctPartitions(asked).values())
+    const add = { producerId, producerEpoch, partitions, clientVersion: 0 } as const
+    const { errorCode } = await transactions.add(transactionalId, add, context.connectedAtMs)
+    return () => errorCode
+  }
+
+  async #verify(asked: Transaction): Promise<ErrorOf> {
+    const { transactionalId, producerId, producerEpoch } = asked
+    const verified = Array.from(distinctPartitions(asked), async ([key, partition]) => {
+      const request = { producerId, producerEpoch, ...partition }
+      const { errorCode } = await this.#services.transactions.verify(transactionalId, request)
+      return [key, errorCode] as const
+    })
+    const errors = new Map(await Promise.all(verified))
+    return (topic, partition) => errors.get(keyOf(topic, partition))!
+  }
+}
+
+const keyOf = (topic: string, partition: number): string => `${topic}-${partition}`
+
+function distinctPartitions({
+  topics,
+}: Transaction): ReadonlyMap<string, { readonly topic: string; readonly partition: number }> {
+  const distinct = new Map<string, { readonly topic: string; readonly partition: number }>()
+  for (const { name: topic, partitions } of topics) {
+    for (const partition of partitions) distinct.set(keyOf(topic, partition), { topic, partition })
+  }
+  return distinct
+}
+
+function transactionsOf({ version }: RequestContext, request: Request): readonly Transaction[] {
+  if (version >= BATCHED_SINCE) return request.transactions
+  return [
+    {
+      transactionalId: request.v3AndBelowTransactionalId,
+      producerId: request.v3AndBelowProducerId,
+      producerEpoch: request.v3AndBelowProducerEpoch,
+      verifyOnly: false,
+      topics: request.v3AndBelowTopics,
+    },
+  ]
+}
+
+function responseOf(
+  { version }: RequestContext,
+  asked: readonly Transaction[],
+  errors: readonly ErrorOf[],
+): Response {
+  const known = (error: ErrorCode): ErrorCode =>
+    error === ErrorCode.TRANSACTION_ABORTABLE && version < ABORTABLE_SINCE
+      ? ErrorCode.INVALID_TXN_STATE
+      : fencedErrorFor(error, version, FENCED_SINCE)
+  const results = asked.map(({ transactionalId, topics }, i) => ({
+    transactionalId,
+    topicResults: topics.map(({ name, partitions }) => ({
+      name,
+      resultsByPartition: partitions.map((partitionIndex) => ({
+        partitionIndex,
+        partitionErrorCode: known(errors[i]!(name, partitionIndex)),
+      })),
+    })),
+  }))
+  if (version >= BATCHED_SINCE) return { throttleTimeMs: 0, resultsByTransaction: results }
+  return { throttleTimeMs: 0, resultsByTopicV3AndBelow: results[0]?.topicResults }
+}

@@ -1,0 +1,102 @@
+// Connects the transaction coordinator to this node's metadata, partitions and RPCs.
+
+import { Level } from '../base/format-level.ts'
+import { Metrics } from '../base/metrics/registry.ts'
+import type { Calls } from '../cluster/calls.ts'
+import { internalTopic } from '../controller/internal-topics.ts'
+import {
+  levelOf,
+  logIdOf,
+  type MetadataChange,
+  OFFSETS_TOPIC,
+  type TopicImage,
+  TRANSACTIONS_TOPIC,
+} from '../controller/metadata-image.ts'
+import { groupPartition } from '../groups/group-partition.ts'
+import type { Partition } from '../partition/partition.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import type { TransactionParticipant } from '../replicated/transaction-ports.ts'
+import type { LocalParticipant, TransactionCluster } from '../transactions/transaction-cluster.ts'
+import { TransactionCoordinator } from '../transactions/transaction-coordinator.ts'
+import { inRounds } from './group-metadata.ts'
+import type { Services } from './services.ts'
+
+type Parts = Pick<Services, 'env' | 'host' | 'controller' | 'partitions' | 'producerIds'> & {
+  readonly calls?: Pick<Calls, 'call' | 'handle'> | undefined
+  readonly metrics?: Metrics | undefined
+}
+
+/** Call it before the partitions are opened. */
+export function openTransactions(parts: Parts): TransactionCoordinator {
+  const { env, controller, partitions, calls, metrics = new Metrics() } = parts
+  const configs = () => controller.brokerConfigs()
+  const cluster = transactionCluster(parts)
+  const coordinator = new TransactionCoordinator({ env, configs, cluster, calls, metrics })
+  partitions.host(TRANSACTIONS_TOPIC, coordinator)
+  return coordinator
+}
+
+/** A backup may end inside transactions, which become orphans when the restore of their topic ends. */
+export function endsRestore({ before, topicsChanged }: MetadataChange): boolean {
+  return topicsChanged.some(
+    (topic) => isBeingRestored(before.topicsById.get(topic.id)) && !isBeingRestored(topic),
+  )
+}
+
+function isBeingRestored(topic: TopicImage | undefined): boolean {
+  return topic?.configs.get('chronik.restoring') === 'true'
+}
+
+function transactionCluster(parts: Parts): TransactionCluster {
+  const { host, controller, partitions, producerIds } = parts
+  const stateTopic = () => internalTopic(controller.image, TRANSACTIONS_TOPIC)
+  return {
+    nodeId: host.nodeId,
+    offsetsTopic: OFFSETS_TOPIC,
+    nodes: () => Array.from(controller.image.brokers.values(), ({ nodeId }) => nodeId),
+    isEnabled: () => levelOf(controller.image) >= Level.TRANSACTIONS,
+    caughtUp: inRounds(async () => (await controller.catchUp()).errorCode === ErrorCode.NONE),
+    shardCount: () => stateTopic()?.partitions.length,
+    // Kafka hashes transactional ids as it hashes group ids.
+    shardOf: groupPartition,
+    coordinatorOf: (shard) => {
+      const topic = stateTopic()
+      return topic && host.leaderOf(logIdOf(topic, shard))?.nodeId
+    },
+    createStateTopic: async () => {
+      const [result] = await controller.autoCreateTopics([TRANSACTIONS_TOPIC])
+      return (result?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR) as ErrorCode
+    },
+    locate: (name, partition) => {
+      const topic = controller.image.topics.get(name)
+      if (topic?.partitions[partition] === undefined) return undefined
+      return { topicId: topic.id, leader: host.leaderOf(logIdOf(topic, partition)) }
+    },
+    participant: (topicId, index) => {
+      const partition = partitions.getById(topicId, index)
+      return partition && participantOf(partition)
+    },
+    *ledParticipants() {
+      for (const partition of partitions.all()) {
+        if (partition.log.role.kind === 'leader') yield participantOf(partition)
+      }
+    },
+    nextProducerId: async () => {
+      const next = await producerIds.next()
+      return next.kind === 'given' ? next.producerId : undefined
+    },
+  }
+}
+
+const NOT_READY: TransactionParticipant = {
+  writeMarker: async () => ErrorCode.UNSUPPORTED_VERSION,
+  unendedTransactions: () => [],
+  abortOrphan: async () => ErrorCode.INVALID_TXN_STATE,
+}
+
+function participantOf(partition: Partition): LocalParticipant {
+  const { topic, topicId, index, isRestoring, log } = partition
+  const transactions =
+    'transactions' in partition ? (partition.transactions as TransactionParticipant) : NOT_READY
+  return { topic, topicId, index, isRestoring, transactions, isLeader: log.role.kind === 'leader' }
+}

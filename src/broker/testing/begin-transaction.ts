@@ -1,0 +1,23 @@
+// Test support: an open transaction on a rig.
+
+import assert from 'node:assert/strict'
+import { TRANSACTIONS_TOPIC } from '../../controller/metadata-image.ts'
+import type { ProducerIdAndEpoch } from '../../transactions/transaction-metadata.ts'
+import type { Rig } from './rig.ts'
+
+/** The transaction has partition 0 of the topic. */
+export async function beginTransaction(
+  { broker }: Rig,
+  transactionalId: string,
+  topic: string,
+): Promise<ProducerIdAndEpoch> {
+  const { transactions, partitions } = broker
+  await transactions.findCoordinator(transactionalId)
+  await partitions.whenOpen([TRANSACTIONS_TOPIC])
+  const init = { timeoutMs: 60_000, expected: undefined }
+  const { producer } = await transactions.init(transactionalId, init)
+  assert.ok(producer !== undefined)
+  const add = { ...producer, partitions: new Map([[topic, [0]]]), clientVersion: 0 } as const
+  assert.equal((await transactions.add(transactionalId, add, 0)).errorCode, 0)
+  return producer
+}

@@ -1,0 +1,117 @@
+// Carries a decided transaction's markers to its partitions, and retries each until it is committed or its partition is deleted.
+
+import type { Env } from '../env/env.ts'
+import { QuietLog } from '../env/quiet-log.ts'
+import { ErrorCode, errorName } from '../protocol/error-codes.ts'
+import type { TransactionMarker } from '../replicated/transaction-ports.ts'
+import { shortened } from '../security/audit.ts'
+import type { RetryClock } from './retry-clock.ts'
+import type { BatchedRpcs, SendItem } from './rpc/batched-rpc.ts'
+import { MARKER_RPC, type MarkerRpcItem } from './rpc/messages.ts'
+import type { TransactionCluster } from './transaction-cluster.ts'
+
+export interface MarkerTarget {
+  readonly topic: string
+  readonly partition: number
+}
+
+export interface MarkerRound {
+  readonly transactionalId: string
+  readonly marker: Omit<TransactionMarker, 'leaderEpoch'>
+  /** The partitions that still need the marker. The sender deletes each that is done. */
+  readonly remaining: Set<MarkerTarget>
+  /** False once this node has stopped coordinating the transaction. */
+  readonly isCurrent: () => boolean
+  /** Whether a majority confirms that this node is still the coordinator. */
+  readonly confirm: () => Promise<boolean>
+}
+
+export interface MarkerSenderOptions {
+  readonly env: Pick<Env, 'clock' | 'log'>
+  readonly cluster: Pick<TransactionCluster, 'offsetsTopic' | 'locate' | 'caughtUp' | 'participant'>
+  readonly rpcs: Pick<BatchedRpcs, 'open'>
+  readonly retries: RetryClock
+}
+
+/** With the delays of `RetryClock`, after about ten seconds. */
+const WARN_AT_ATTEMPT = 68
+const LOG_INTERVAL_MS = 60_000
+
+export class MarkerSender {
+  readonly #options: MarkerSenderOptions
+  readonly #send: SendItem<MarkerRpcItem, number>
+  readonly #quietLog: QuietLog
+
+  constructor(options: MarkerSenderOptions) {
+    this.#options = options
+    this.#send = options.rpcs.open(MARKER_RPC, (items) => items.map((item) => this.#write(item)))
+    this.#quietLog = new QuietLog({ ...options.env, intervalMs: LOG_INTERVAL_MS })
+  }
+
+  /** Resolves when no partition remains, or the round is no longer current. */
+  async send(round: MarkerRound): Promise<void> {
+    const { offsetsTopic } = this.#options.cluster
+    const deliver = (targets: readonly MarkerTarget[]) =>
+      Promise.all(targets.map((target) => this.#deliver(round, target)))
+    // Offsets go last, so that a committed offset implies committed output. Backups rely on that.
+    await deliver([...round.remaining].filter(({ topic }) => topic !== offsetsTopic))
+    await deliver([...round.remaining])
+  }
+
+  async #deliver(round: MarkerRound, target: MarkerTarget): Promise<void> {
+    for (let attempt = 0; round.isCurrent(); attempt++) {
+      const errorCode = await this.#attempt(round, target)
+      if (errorCode === ErrorCode.NONE) return void round.remaining.delete(target)
+      if (attempt >= WARN_AT_ATTEMPT) {
+        this.#warn('a transaction marker could not be written; retrying', round, target, errorCode)
+      }
+      await this.#options.retries.after(attempt)
+    }
+  }
+
+  /** NONE: the partition needs nothing more. */
+  async #attempt(round: MarkerRound, target: MarkerTarget): Promise<number> {
+    const { cluster } = this.#options
+    const { topic, partition } = target
+    const located = cluster.locate(topic, partition)
+    if (located === undefined) {
+      // The partition may be newer than this node's metadata.
+      const isGone = (await cluster.caughtUp()) && cluster.locate(topic, partition) === undefined
+      return isGone ? ErrorCode.NONE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    }
+    const { topicId, leader } = located
+    if (leader === undefined) return ErrorCode.LEADER_NOT_AVAILABLE
+    const item = { ...round.marker, topicId, partition, leaderEpoch: leader.epoch }
+    const errorCode = await this.#send(leader.nodeId, item)
+    const isObsolete =
+      errorCode === ErrorCode.TRANSACTION_COORDINATOR_FENCED ||
+      errorCode === ErrorCode.INVALID_PRODUCER_EPOCH
+    // Usually another coordinator has taken over, and this one must not go on to the offsets.
+    if (!isObsolete || !(await round.confirm())) return errorCode
+    // Otherwise the partition is ahead of `__transaction_state`, which only an accepted loss explains. No retry would succeed, and
+    // what stays open there is aborted as an orphan.
+    this.#warn('a partition refused a transaction marker as obsolete', round, target, errorCode)
+    return ErrorCode.NONE
+  }
+
+  /** On the partition's leader. */
+  async #write(item: MarkerRpcItem): Promise<number> {
+    const { topicId, partition, transactionVersion, ...marker } = item
+    const { cluster } = this.#options
+    if (cluster.participant(topicId, partition)?.isRestoring === true) {
+      // Such a topic has taken no batch from a producer, and a marker would shift the restored offsets. But the restore may have ended.
+      if (!(await cluster.caughtUp())) return ErrorCode.REQUEST_TIMED_OUT
+      if (cluster.participant(topicId, partition)?.isRestoring === true) return ErrorCode.NONE
+    }
+    const participant = cluster.participant(topicId, partition)
+    if (participant === undefined) return ErrorCode.NOT_LEADER_OR_FOLLOWER
+    const version = transactionVersion === 2 ? 2 : 1
+    return participant.transactions.writeMarker({ ...marker, transactionVersion: version })
+  }
+
+  #warn(message: string, round: MarkerRound, target: MarkerTarget, errorCode: number): void {
+    const { producerId, committed } = round.marker
+    const fields = { ...target, producerId, committed, error: errorName(errorCode) }
+    this.#quietLog.warn(message, { transactionalId: shortened(round.transactionalId), ...fields })
+  }
+}

@@ -1,0 +1,155 @@
+// Finds and aborts orphaned transactions: those that are open in a partition although no coordinator holds them, so that no marker
+// would ever come and the last stable offset would never move. Restores and accepted losses leave such transactions behind.
+
+import { RETIRED_PRODUCER_IDS_FROM } from '../base/producer-id-leap.ts'
+import type { Counter } from '../base/metrics/registry.ts'
+import type { Env, Timer } from '../env/env.ts'
+import { Turns } from '../env/turns.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import type { UnendedTransaction } from '../replicated/transaction-ports.ts'
+import type { LocalParticipant, TransactionCluster } from './transaction-cluster.ts'
+import { isNotHeld, type TransactionInquiries } from './transaction-inquiries.ts'
+
+export interface OrphanFinderOptions {
+  readonly env: Pick<Env, 'clock' | 'timers' | 'log'>
+  readonly cluster: Pick<TransactionCluster, 'ledParticipants'>
+  readonly inquiries: Pick<TransactionInquiries, 'ask'>
+  readonly aborts: Counter
+  /** The coordinators are asked about a transaction once it has been open this long, and again at this interval. */
+  readonly askAfterMs: number
+}
+
+interface Suspect {
+  readonly key: string
+  readonly participant: LocalParticipant
+  readonly transaction: UnendedTransaction
+}
+
+const SCAN_MS_MAX = 10_000
+/** After `hurry`, while partitions elect leaders and load their producer state. */
+const HURRIED_SCAN_MS = 500
+const HURRY_MS = 60_000
+const SUSPECTS_PER_INQUIRY = 500
+/** Most partitions have no open transaction, and take a small part of a step of `Turns`. */
+const STEPS_PER_PARTITION = 0.05
+
+export class OrphanFinder {
+  readonly #options: OrphanFinderOptions
+  /** When to ask about each transaction that the last scan saw. */
+  #dueMs = new Map<string, number>()
+  #hurryUntilMs = -Infinity
+  /** `hurry` was called since the last scan began. */
+  #isReset = false
+  /** Undefined during a scan. */
+  #timer: Timer | undefined
+  #closed = false
+
+  constructor(options: OrphanFinderOptions) {
+    this.#options = options
+  }
+
+  start(): void {
+    this.#schedule(this.#scanMs)
+  }
+
+  /** Checks every open transaction at once, whatever its age, and for a minute every further one that appears. */
+  hurry(): void {
+    this.#hurryUntilMs = this.#options.env.clock.monotonicMs() + HURRY_MS
+    this.#isReset = true
+    if (this.#timer !== undefined) this.#schedule(0)
+  }
+
+  close(): void {
+    this.#closed = true
+    this.#timer?.cancel()
+  }
+
+  /** The caller has proof that no coordinator holds the transaction. */
+  async abort(participant: LocalParticipant, transaction: UnendedTransaction): Promise<ErrorCode> {
+    const errorCode = await participant.transactions.abortOrphan(transaction)
+    if (errorCode !== ErrorCode.NONE) return errorCode
+    const { producerId, producerEpoch, firstOffset } = transaction
+    this.#options.aborts.add()
+    this.#options.env.log.warn('aborted an orphaned transaction, which no coordinator held', {
+      ...{ topic: participant.topic, partition: participant.index },
+      ...{ producerId, producerEpoch, firstOffset },
+    })
+    return errorCode
+  }
+
+  #schedule(delayMs: number): void {
+    this.#timer?.cancel()
+    if (this.#closed) return
+    this.#timer = this.#options.env.timers.after(delayMs, () => void this.#scan())
+  }
+
+  get #isHurried(): boolean {
+    return this.#options.env.clock.monotonicMs() < this.#hurryUntilMs
+  }
+
+  get #scanMs(): number {
+    return Math.min(this.#options.askAfterMs, this.#isHurried ? HURRIED_SCAN_MS : SCAN_MS_MAX)
+  }
+
+  async #scan(): Promise<void> {
+    this.#timer = undefined
+    if (this.#isReset) this.#dueMs.clear()
+    this.#isReset = false
+    const suspects = await this.#findSuspects()
+    for (let from = 0; from < suspects.length && !this.#closed; from += SUSPECTS_PER_INQUIRY) {
+      await this.#check(suspects.slice(from, from + SUSPECTS_PER_INQUIRY))
+    }
+    this.#schedule(this.#isReset ? 0 : this.#scanMs)
+  }
+
+  async #findSuspects(): Promise<Suspect[]> {
+    const { env, cluster } = this.#options
+    const nowMs = env.clock.monotonicMs()
+    const firstDueMs = this.#isHurried ? nowMs : nowMs + this.#options.askAfterMs
+    const turns = new Turns(env.timers)
+    const seen = new Map<string, number>()
+    const suspects: Suspect[] = []
+    for (const participant of cluster.ledParticipants()) {
+      if (participant.isRestoring) continue
+      const open = participant.transactions.unendedTransactions()
+      for (const transaction of open) {
+        const key = `${participant.topicId}-${participant.index}@${transaction.firstOffset}`
+        const dueMs = this.#dueMs.get(key) ?? (isRestored(transaction) ? nowMs : firstDueMs)
+        seen.set(key, dueMs)
+        if (dueMs <= nowMs) suspects.push({ key, participant, transaction })
+      }
+      await turns.take(STEPS_PER_PARTITION * (1 + open.length))
+    }
+    this.#dueMs = seen
+    return suspects
+  }
+
+  /**
+   * A suspect was seen before the coordinators confirm their state, so its join is in that state unless the transaction has ended
+   * since. Then the partition refuses the abort, which names the first and last offset. A suspect that stays undecided remains due.
+   */
+  async #check(suspects: readonly Suspect[]): Promise<void> {
+    const { env, inquiries } = this.#options
+    const orphans = suspects.filter(({ transaction }) => isRestored(transaction))
+    const asked = suspects.filter(({ transaction }) => !isRestored(transaction))
+    const open = asked.map(({ participant, transaction: { producerId, producerEpoch } }) => {
+      return { producerId, producerEpoch, topic: participant.topic, partition: participant.index }
+    })
+    const verdicts = open.length === 0 ? [] : await inquiries.ask(open)
+    for (const [i, verdict] of verdicts.entries()) {
+      const suspect = asked[i]!
+      if (isNotHeld(verdict)) orphans.push(suspect)
+      if (verdict !== ErrorCode.NONE) continue
+      this.#dueMs.set(suspect.key, env.clock.monotonicMs() + this.#options.askAfterMs)
+    }
+    if (this.#closed) return
+    await Promise.all(
+      orphans.map(({ participant, transaction }) => this.abort(participant, transaction)),
+    )
+  }
+}
+
+/** No coordinator ever assigns the producer ids that restored batches have. */
+function isRestored({ producerId }: UnendedTransaction): boolean {
+  return producerId >= RETIRED_PRODUCER_IDS_FROM
+}

@@ -1,0 +1,178 @@
+// Both ends of the RPCs in `messages.ts`. The items that one event loop turn has for a node share a frame, and those for this node are
+// handled without one. Nothing lingers: a batch grows only while the limit of frames in flight holds it back.
+
+import { assert } from '../../base/assert.ts'
+import type { NodeId } from '../../base/brand.ts'
+import { CallError, type Calls } from '../../cluster/calls.ts'
+import type { Env, Timer } from '../../env/env.ts'
+import { ProtocolError } from '../../protocol/errors.ts'
+import { decodeVersioned, encodeVersioned, join } from '../../protocol/message.ts'
+import type { BatchedRpcSpec } from './messages.ts'
+
+/** Resolves with the spec's `unknown` result where the node can't be reached or takes too long. */
+export type SendItem<Item, Result> = (to: NodeId, item: Item) => Promise<Result>
+
+/** One promise for each item, in their order. */
+type HandleItems<Item, Result> = (items: readonly Item[]) => readonly Promise<Result>[]
+
+export interface BatchedRpcsOptions {
+  readonly env: Pick<Env, 'timers' | 'log'>
+  readonly nodeId: NodeId
+  /** Absent where there are no other nodes. */
+  readonly calls: Pick<Calls, 'call' | 'handle'> | undefined
+}
+
+interface Outbox<Item, Result> {
+  readonly queued: { readonly item: Item; readonly resolve: (result: Result) => void }[]
+  inFlight: number
+  isScheduled: boolean
+}
+
+const VERSION = 0
+/** Frames share their connection with votes and heartbeats. */
+const FRAME_BYTES_MAX = 64 * 1024
+/** For each RPC and peer. A peer serves 256 calls at once, and the controller needs some of those. */
+const FRAMES_IN_FLIGHT_MAX = 40
+/** After this a frame is answered with the results that there are, so that one stuck item does not keep the others for ever. */
+const HANDLE_MS_MAX = 3_000
+const CALL_MS_MAX = 5_000
+
+export class BatchedRpcs {
+  readonly #options: BatchedRpcsOptions
+  /** By method, then by kind. */
+  readonly #servers = new Map<number, Map<number, (body: Uint8Array) => Promise<Uint8Array>>>()
+  readonly #deadlines = new Set<() => void>()
+  #closed = false
+
+  constructor(options: BatchedRpcsOptions) {
+    this.#options = options
+  }
+
+  /** Serves the RPC on this node, and returns the function that sends it to any node. */
+  open<Item, Result>(
+    spec: BatchedRpcSpec<Item, Result>,
+    handle: HandleItems<Item, Result>,
+  ): SendItem<Item, Result> {
+    this.#serve(spec, handle)
+    const outboxes = new Map<NodeId, Outbox<Item, Result>>()
+    const flush = (to: NodeId, outbox: Outbox<Item, Result>): void => {
+      if (to === this.#options.nodeId) {
+        const batch = outbox.queued.splice(0)
+        const items = batch.map(({ item }) => item)
+        return this.#handle(spec, handle, items, (i, result) => batch[i]!.resolve(result))
+      }
+      while (outbox.queued.length > 0 && outbox.inFlight < FRAMES_IN_FLIGHT_MAX) {
+        const batch = outbox.queued.splice(0, countForFrame(spec, outbox))
+        const items = batch.map(({ item }) => item)
+        outbox.inFlight++
+        void this.#call(spec, to, items).then((results) => {
+          outbox.inFlight--
+          for (const [i, { resolve }] of batch.entries()) resolve(results[i] ?? spec.unknown)
+          return flush(to, outbox)
+        })
+      }
+    }
+    return (to, item) =>
+      new Promise((resolve) => {
+        const outbox = outboxes.get(to) ?? { queued: [], inFlight: 0, isScheduled: false }
+        outboxes.set(to, outbox)
+        outbox.queued.push({ item, resolve })
+        if (outbox.isScheduled) return
+        outbox.isScheduled = true
+        this.#options.env.timers.soon(() => {
+          outbox.isScheduled = false
+          flush(to, outbox)
+        })
+      })
+  }
+
+  close(): void {
+    this.#closed = true
+    for (const expire of this.#deadlines) expire()
+  }
+
+  /** Empty where the outcome is unknown. */
+  async #call<Item, Result>(
+    spec: BatchedRpcSpec<Item, Result>,
+    to: NodeId,
+    items: readonly Item[],
+  ): Promise<readonly Result[]> {
+    const { calls, env } = this.#options
+    if (calls === undefined || this.#closed) return []
+    const body = join([Uint8Array.of(spec.kind), encodeVersioned(spec.request, VERSION, { items })])
+    try {
+      const response = await calls.call(to, spec.method, body, CALL_MS_MAX)
+      return decodeVersioned(spec.response, response).value.items
+    } catch (error) {
+      if (!(error instanceof CallError || error instanceof ProtocolError)) throw error
+      const fields = { rpc: spec.request.name, node: to, error: error.message }
+      env.log[error instanceof CallError ? 'debug' : 'error']('a transaction RPC failed', fields)
+      return []
+    }
+  }
+
+  #serve<Item, Result>(
+    spec: BatchedRpcSpec<Item, Result>,
+    handle: HandleItems<Item, Result>,
+  ): void {
+    const kinds = this.#servers.get(spec.method) ?? new Map()
+    this.#servers.set(spec.method, kinds)
+    assert(!kinds.has(spec.kind), 'an RPC is served twice')
+    kinds.set(spec.kind, async (body: Uint8Array) => {
+      const { items } = decodeVersioned(spec.request, body).value
+      const results: Result[] = []
+      let missing = items.length
+      await new Promise<void>((resolve) => {
+        if (missing === 0) return resolve()
+        this.#handle(spec, handle, items, (i, result) => {
+          results[i] = result
+          if (--missing === 0) resolve()
+        })
+      })
+      return encodeVersioned(spec.response, VERSION, { items: results })
+    })
+    this.#options.calls?.handle(spec.method, async (_from, body) => {
+      const serve = this.#servers.get(spec.method)?.get(body[0] ?? -1)
+      if (serve === undefined) throw new ProtocolError(`the kind of RPC ${body[0]} is unknown`)
+      return serve(body.subarray(1))
+    })
+  }
+
+  /** Calls `onResult` exactly once for each item, within HANDLE_MS_MAX. */
+  #handle<Item, Result>(
+    spec: BatchedRpcSpec<Item, Result>,
+    handle: HandleItems<Item, Result>,
+    items: readonly Item[],
+    onResult: (index: number, result: Result) => void,
+  ): void {
+    const pending = new Set(items.keys())
+    const settle = (index: number, result: Result): void => {
+      if (!pending.delete(index)) return
+      onResult(index, result)
+      if (pending.size > 0) return
+      timer.cancel()
+      this.#deadlines.delete(expire)
+    }
+    const expire = (): void => {
+      for (const index of pending) settle(index, spec.unknown)
+    }
+    const timer: Timer = this.#options.env.timers.after(HANDLE_MS_MAX, expire)
+    this.#deadlines.add(expire)
+    if (this.#closed) return expire()
+    for (const [index, result] of handle(items).entries()) {
+      void result.then((value) => settle(index, value))
+    }
+  }
+}
+
+/** At least one. */
+function countForFrame<Item, Result>(
+  spec: BatchedRpcSpec<Item, Result>,
+  { queued }: Outbox<Item, Result>,
+): number {
+  let count = 0
+  for (let bytes = 0; count < queued.length && bytes < FRAME_BYTES_MAX; count++) {
+    bytes += spec.bytesOf(queued[count]!.item)
+  }
+  return count
+}

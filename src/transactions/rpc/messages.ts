@@ -1,0 +1,137 @@
+// The RPCs of transactions between nodes. Each carries a list of items and is answered with one result per item.
+//
+// Request: int8 kind, int16 version, items. Response: int16 version, results.
+
+import { CallMethod } from '../../cluster/methods.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { type MessageFormat, versioned } from '../../protocol/message.ts'
+import {
+  array,
+  bool,
+  field,
+  int16,
+  int32,
+  int64,
+  int8,
+  type Out,
+  string,
+  struct,
+  type Type,
+  uuid,
+} from '../../protocol/schema.ts'
+
+type ItemList<Item> = MessageFormat<
+  { readonly items: readonly Item[] },
+  { readonly items: readonly Item[] }
+>
+
+export interface BatchedRpcSpec<Item, Result> {
+  readonly method: number
+  /** Tells the RPCs of one method apart. */
+  readonly kind: number
+  readonly request: ItemList<Item>
+  readonly response: ItemList<Result>
+  /** About how many bytes the item takes. */
+  readonly bytesOf: (item: Item) => number
+  /** The result of an item whose outcome is unknown. */
+  readonly unknown: Result
+}
+
+function itemList<Item>(name: string, item: Type<Item>): ItemList<Item> {
+  const fields = [field('items', array(item))] as const
+  // The compiler can't infer a struct's type from a field that is still generic.
+  return versioned({
+    name,
+    versions: [0, 0],
+    flexibleSince: 0,
+    fields,
+  }) as unknown as ItemList<Item>
+}
+
+const position = struct([field('coordinatorEpoch', int32), field('offset', int64)])
+
+const joinItem = struct([
+  field('transactionalId', string),
+  field('producerId', int64),
+  field('producerEpoch', int16),
+  field('topic', string),
+  field('partition', int32),
+  field('verifyOnly', bool),
+])
+const joinResult = struct([field('errorCode', int16), field('position', position)])
+
+export type JoinRpcResult = Out<typeof joinResult>
+
+export const JOIN_RPC: BatchedRpcSpec<Out<typeof joinItem>, JoinRpcResult> = {
+  method: CallMethod.TRANSACTION_COORDINATOR,
+  kind: 0,
+  request: itemList('TransactionJoinRequest', joinItem),
+  response: itemList('TransactionJoinResponse', joinResult),
+  bytesOf: ({ transactionalId, topic }) => 20 + transactionalId.length + topic.length,
+  unknown: {
+    errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE,
+    position: { coordinatorEpoch: -1, offset: -1 },
+  },
+}
+
+const openTransaction = struct([
+  field('producerId', int64),
+  field('producerEpoch', int16),
+  field('topic', string),
+  field('partition', int32),
+])
+
+/** Whether any of these partitions of `__transaction_state` holds the transactions; with `abort`, the holder aborts them. */
+const inquiryItem = struct([
+  field('shards', array(int32)),
+  field('abort', bool),
+  field('transactions', array(openTransaction)),
+])
+/** Without an error, `verdicts` has a code for each transaction, as `TransactionShard.inquire` gives it. */
+const inquiryResult = struct([field('errorCode', int16), field('verdicts', array(int16))])
+
+export type TransactionInquiry = Out<typeof inquiryItem>
+export type TransactionInquiryResult = Out<typeof inquiryResult>
+
+export const INQUIRY_RPC: BatchedRpcSpec<TransactionInquiry, TransactionInquiryResult> = {
+  method: CallMethod.TRANSACTION_COORDINATOR,
+  kind: 1,
+  request: itemList('TransactionInquiryRequest', inquiryItem),
+  response: itemList('TransactionInquiryResponse', inquiryResult),
+  bytesOf: ({ shards, transactions }) =>
+    transactions.reduce((sum, { topic }) => sum + 16 + topic.length, 4 * shards.length),
+  unknown: { errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE, verdicts: [] },
+}
+
+const markerItem = struct([
+  field('topicId', uuid),
+  field('partition', int32),
+  field('leaderEpoch', int32),
+  field('producerId', int64),
+  field('producerEpoch', int16),
+  field('committed', bool),
+  field('transactionVersion', int8),
+  field('position', position),
+])
+
+export type MarkerRpcItem = Out<typeof markerItem>
+
+/** The results are error codes. */
+export const MARKER_RPC: BatchedRpcSpec<MarkerRpcItem, number> = {
+  method: CallMethod.TRANSACTION_MARKERS,
+  kind: 0,
+  request: itemList('TransactionMarkerRequest', markerItem),
+  response: itemList('TransactionMarkerResponse', int16),
+  bytesOf: () => 50,
+  unknown: ErrorCode.REQUEST_TIMED_OUT,
+}
+
+/** Tells a node to look for orphaned transactions at once. The item is the sender's node id; the result says whether it will. */
+export const ORPHAN_CHECK_RPC: BatchedRpcSpec<number, boolean> = {
+  method: CallMethod.TRANSACTION_MARKERS,
+  kind: 1,
+  request: itemList('OrphanCheckRequest', int32),
+  response: itemList('OrphanCheckResponse', bool),
+  bytesOf: () => 4,
+  unknown: false,
+}

@@ -1,0 +1,132 @@
+// Test support: a coordinator with one shard in virtual time, over a double of its log and scripted partitions.
+
+import assert from 'node:assert/strict'
+import { asLeaderEpoch, asNodeId } from '../../base/brand.ts'
+import { resolveBrokerConfigs } from '../../base/config/resolve.ts'
+import { Metrics } from '../../base/metrics/registry.ts'
+import type { Logger } from '../../env/env.ts'
+import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
+import { ReplicatedLogDouble } from '../../replicated/testing/double.ts'
+import { VirtualTime } from '../../replicated/testing/virtual-time.ts'
+import type { TransactionMarker, UnendedTransaction } from '../../replicated/transaction-ports.ts'
+import type { LocalParticipant, TransactionCluster } from '../transaction-cluster.ts'
+import { TransactionCoordinator } from '../transaction-coordinator.ts'
+import type { ProducerIdAndEpoch } from '../transaction-metadata.ts'
+
+/** Partition 0 of a topic. */
+export class PartitionDouble implements LocalParticipant {
+  readonly topic: string
+  readonly topicId: string
+  readonly index = 0
+  readonly isLeader = true
+  isRestoring = false
+  /** What it answers to markers. */
+  markerError: ErrorCode = ErrorCode.NONE
+  readonly markers: TransactionMarker[] = []
+  open: UnendedTransaction[] = []
+
+  constructor(topic: string) {
+    this.topic = topic
+    this.topicId = topic
+  }
+
+  begin(producer: ProducerIdAndEpoch): void {
+    const firstOffset = this.open.length
+    this.open.push({ ...producer, firstOffset, endOffset: firstOffset + 1, leaderEpoch: 1 })
+  }
+
+  readonly transactions = {
+    writeMarker: async (marker: TransactionMarker): Promise<ErrorCode> => {
+      if (this.markerError !== ErrorCode.NONE) return this.markerError
+      this.markers.push(marker)
+      this.open = this.open.filter(({ producerId }) => producerId !== marker.producerId)
+      return ErrorCode.NONE
+    },
+    unendedTransactions: (): readonly UnendedTransaction[] => this.open,
+    abortOrphan: async (transaction: UnendedTransaction): Promise<ErrorCode> => {
+      this.open = this.open.filter((one) => one !== transaction)
+      return ErrorCode.NONE
+    },
+  }
+}
+
+export async function coordinatorRig(configTexts: Readonly<Record<string, string>> = {}) {
+  const time = new VirtualTime()
+  const log = new ReplicatedLogDouble()
+  const metrics = new Metrics()
+  const [a, b, offsets] = ['a', 'b', 'offsets'].map((topic) => new PartitionDouble(topic))
+  const topics = new Map([a!, b!, offsets!].map((one) => [one.topic, one]))
+  const metadata = { isCaughtUp: true }
+  const nodeId = asNodeId(1)
+  let nextProducerId = 100
+  const cluster: TransactionCluster = {
+    nodeId,
+    offsetsTopic: 'offsets',
+    nodes: () => [nodeId],
+    isEnabled: () => true,
+    caughtUp: async () => metadata.isCaughtUp,
+    shardCount: () => 1,
+    shardOf: () => 0,
+    coordinatorOf: () => nodeId,
+    createStateTopic: async () => ErrorCode.NONE,
+    locate: (topic) =>
+      topics.has(topic)
+        ? { topicId: topic, leader: { nodeId, epoch: asLeaderEpoch(1) } }
+        : undefined,
+    participant: (topicId) => topics.get(topicId),
+    ledParticipants: () => topics.values(),
+    nextProducerId: async () => nextProducerId++,
+  }
+  const ignore = (): void => {}
+  const logger: Logger = {
+    debug: ignore,
+    info: ignore,
+    warn: ignore,
+    error: assert.fail,
+    child: () => logger,
+  }
+  const env = { clock: time.clock, timers: time.timers, host: time.host, log: logger }
+  const configs = resolveBrokerConfigs({ staticBroker: new Map(Object.entries(configTexts)) })
+  const coordinator = new TransactionCoordinator({
+    ...{ env, cluster, metrics },
+    ...{ configs: () => configs, calls: undefined },
+  })
+  coordinator.addPartition(0, log)
+  coordinator.start()
+  await time.settle()
+
+  /** Lets no time pass, and fails unless the promise resolves. */
+  const now = async <T>(promise: Promise<T>): Promise<T> => {
+    const results: T[] = []
+    void promise.then((result) => results.push(result))
+    await time.advance(0)
+    assert.equal(results.length, 1, 'the request is still waiting')
+    return results[0]!
+  }
+  const init = (id = 't', timeoutMs = 1_000) =>
+    coordinator.init(id, { timeoutMs, expected: undefined })
+  const add = (producer: ProducerIdAndEpoch, names: readonly string[], connectedAtMs = 0) => {
+    const partitions = new Map(names.map((name) => [name, [0]]))
+    return coordinator.add('t', { ...producer, partitions, clientVersion: 0 }, connectedAtMs)
+  }
+  /** A new producer of the id `t`, with a transaction in these topics. */
+  const begin = async (
+    names: readonly string[],
+    timeoutMs?: number,
+  ): Promise<ProducerIdAndEpoch> => {
+    const { producer } = await now(init('t', timeoutMs))
+    assert.ok(producer !== undefined)
+    assert.equal((await now(add(producer, names))).errorCode, ErrorCode.NONE)
+    for (const name of names) topics.get(name)?.begin(producer)
+    return producer
+  }
+  const commit = (producer: ProducerIdAndEpoch, clientVersion: 0 | 2 = 0, connectedAtMs = 0) =>
+    coordinator.end('t', { ...producer, committed: true, clientVersion }, connectedAtMs)
+  const stateOf = async (id = 't'): Promise<string> => {
+    const described = await now(coordinator.describe(id))
+    return typeof described === 'number' ? errorName(described) : described.state
+  }
+  const partitions = { a: a!, b: b!, offsets: offsets! }
+  const parts = { time, log, metrics, topics, metadata, coordinator }
+  return { ...parts, ...partitions, now, init, add, begin, commit, stateOf }
+}

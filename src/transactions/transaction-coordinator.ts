@@ -1,0 +1,227 @@
+// The transaction coordinator of one node, and the way from this node's partitions to the coordinators of all nodes
+// (docs/transactions.md, decision 0036).
+
+import type { BrokerConfigs } from '../base/config/broker-configs.ts'
+import type { Metrics } from '../base/metrics/registry.ts'
+import { BoundLog } from '../env/bound-log.ts'
+import type { Env } from '../env/env.ts'
+import { SeldomLog } from '../env/seldom-log.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import type { ReplicatedLog } from '../replicated/replicated-log.ts'
+import { type FoundPartition, type Route, ShardRouter } from '../replicated/shard-router.ts'
+import type {
+  TransactionJoin,
+  TransactionJoinPort,
+  TransactionJoinResult,
+} from '../replicated/transaction-ports.ts'
+import { MarkerSender } from './marker-sender.ts'
+import { OrphanFinder } from './orphan-finder.ts'
+import { RetryClock } from './retry-clock.ts'
+import { BatchedRpcs, type BatchedRpcsOptions, type SendItem } from './rpc/batched-rpc.ts'
+import { ORPHAN_CHECK_RPC } from './rpc/messages.ts'
+import type { TransactionCluster } from './transaction-cluster.ts'
+import { isNotHeld, TransactionInquiries } from './transaction-inquiries.ts'
+import { TransactionJoins } from './transaction-joins.ts'
+import type { TransactionMetadata } from './transaction-metadata.ts'
+import { declareTransactionMetrics } from './transaction-metrics.ts'
+import { isValidTransactionalId } from './transaction-records.ts'
+import { type EndTransactionResult, TransactionShard } from './transaction-shard.ts'
+import type { TransactionRow } from './transaction-table.ts'
+import type { TransitionResult } from './transition-queue.ts'
+import type {
+  AddPartitions,
+  EndTransaction,
+  InitTransactions,
+  ProducerInPartition,
+} from './transitions.ts'
+
+export interface TransactionCoordinatorOptions {
+  readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
+  readonly configs: () => BrokerConfigs
+  readonly cluster: TransactionCluster
+  readonly calls: BatchedRpcsOptions['calls']
+  readonly metrics: Metrics
+}
+
+export class TransactionCoordinator implements TransactionJoinPort {
+  readonly #options: TransactionCoordinatorOptions
+  readonly #router: ShardRouter<TransactionShard>
+  readonly #rpcs: BatchedRpcs
+  readonly #retries: RetryClock
+  readonly #bounds: BoundLog
+  readonly #joins: TransactionJoins
+  readonly #inquiries: TransactionInquiries
+  readonly #orphans: OrphanFinder
+  readonly #sendOrphanCheck: SendItem<number, boolean>
+
+  constructor(options: TransactionCoordinatorOptions) {
+    const { env, configs, cluster, calls } = options
+    this.#options = options
+    const rpcs = (this.#rpcs = new BatchedRpcs({ env, nodeId: cluster.nodeId, calls }))
+    const retries = (this.#retries = new RetryClock(env.timers))
+    const bounds = (this.#bounds = new BoundLog(env))
+    const metrics = declareTransactionMetrics(options.metrics, () =>
+      this.#serving().map((shard) => shard.counts()),
+    )
+    const shared = {
+      ...{ env, configs, retries, metrics, bounds },
+      seldomLog: new SeldomLog(env),
+      markers: new MarkerSender({ env, cluster, rpcs, retries }),
+      totalWeight: () => [...this.#router.all()].reduce((sum, { weight }) => sum + weight, 0),
+      nextProducerId: () => cluster.nextProducerId(),
+    }
+    this.#router = new ShardRouter({
+      log: env.log,
+      open: (log) => new TransactionShard({ ...shared, log }),
+      topic: {
+        description: 'the transaction state topic',
+        partitionCount: () => cluster.shardCount(),
+        create: () => cluster.createStateTopic(),
+        partitionOf: (id, count) => cluster.shardOf(id, count),
+      },
+    })
+    this.#joins = new TransactionJoins({ cluster, rpcs, route: (id) => this.#route(id) })
+    const shardAt = (partition: number) => this.#router.at(partition)
+    const inquiries = (this.#inquiries = new TransactionInquiries({ cluster, rpcs, shardAt }))
+    const aborts = metrics.forcedAborts.orphan
+    const askAfterMs = configs()['chronik.transaction.orphan.check.ms']
+    this.#orphans = new OrphanFinder({ env, cluster, inquiries, aborts, askAfterMs })
+    this.#sendOrphanCheck = rpcs.open(ORPHAN_CHECK_RPC, (senders) => {
+      this.#orphans.hurry()
+      return senders.map(() => Promise.resolve(true))
+    })
+  }
+
+  start(): void {
+    this.#orphans.start()
+  }
+
+  close(): void {
+    this.#orphans.close()
+    this.#router.close()
+    this.#retries.close()
+    this.#rpcs.close()
+  }
+
+  /** This node has a replica of the partition of `__transaction_state`. */
+  addPartition(partition: number, log: ReplicatedLog): void {
+    this.#router.add(partition, log)
+  }
+
+  removePartition(partition: number): void {
+    this.#router.remove(partition)
+  }
+
+  /** The partition of `__transaction_state` that holds the id. Creates the topic if it is missing. */
+  findCoordinator(transactionalId: string): Promise<FoundPartition> {
+    return this.#router.find(transactionalId)
+  }
+
+  join(join: TransactionJoin): Promise<TransactionJoinResult> {
+    return this.#joins.join(join)
+  }
+
+  async init(id: string, request: InitTransactions): Promise<TransitionResult> {
+    const { timeoutMs } = request
+    const max = this.#options.configs()['transaction.max.timeout.ms']
+    if (timeoutMs > max)
+      this.#bounds.refused('a transaction timeout', 'transaction.max.timeout.ms', max)
+    if (timeoutMs > max || timeoutMs <= 0)
+      return { errorCode: ErrorCode.INVALID_TRANSACTION_TIMEOUT }
+    const { shard, errorCode } = this.#route(id)
+    return shard?.init(id, request) ?? { errorCode }
+  }
+
+  /** `connectedAtMs`: when the client's connection was accepted. */
+  async add(id: string, request: AddPartitions, connectedAtMs: number): Promise<TransitionResult> {
+    const { shard, errorCode } = this.#route(id)
+    return shard?.add(id, request, connectedAtMs) ?? { errorCode }
+  }
+
+  async verify(id: string, request: ProducerInPartition): Promise<TransitionResult> {
+    const { shard, errorCode } = this.#route(id)
+    return shard?.verify(id, request) ?? { errorCode }
+  }
+
+  async end(
+    id: string,
+    request: EndTransaction,
+    connectedAtMs: number,
+  ): Promise<EndTransactionResult> {
+    const { shard, errorCode } = this.#route(id)
+    return shard?.end(id, request, connectedAtMs) ?? { errorCode }
+  }
+
+  async describe(id: string): Promise<TransactionMetadata | ErrorCode> {
+    const { shard, errorCode } = this.#route(id)
+    if (shard === undefined) return errorCode
+    const error = (await shard.confirm()) || shard.unavailable
+    if (error !== ErrorCode.NONE) return error
+    return shard.describe(id) ?? ErrorCode.TRANSACTIONAL_ID_NOT_FOUND
+  }
+
+  /** The ids that this node coordinates. An error where a shard is loading or has just moved, so the list would be incomplete. */
+  async list(): Promise<TransactionRow[] | ErrorCode> {
+    const led = [...this.#router.all()].filter(
+      ({ unavailable }) => unavailable !== ErrorCode.NOT_COORDINATOR,
+    )
+    const confirmed = await Promise.all(led.map((shard) => shard.confirm()))
+    const errors = [...confirmed, ...led.map(({ unavailable }) => unavailable)]
+    // Admin clients retry ListTransactions on this error only.
+    if (errors.some((error) => error !== ErrorCode.NONE))
+      return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
+    return led.flatMap((shard) => [...shard.rows()])
+  }
+
+  /**
+   * Aborts, for an operator, the transaction that a producer has open in a partition. If a coordinator holds it, that coordinator aborts
+   * all of it and fences the producer, unless a commit is decided (INVALID_TXN_STATE). Only an orphan gets a marker directly, and only
+   * from the partition's leader.
+   */
+  async abort(open: ProducerInPartition): Promise<ErrorCode> {
+    const { cluster } = this.#options
+    const located = cluster.locate(open.topic, open.partition)
+    const participant = located && cluster.participant(located.topicId, open.partition)
+    // Looked up before the coordinators are asked, so that their verdict is about this transaction and not a later one.
+    const transaction = participant?.transactions
+      .unendedTransactions()
+      .find(({ producerId }) => producerId === open.producerId)
+    const [verdict] = await this.#inquiries.ask([open], true)
+    if (verdict === ErrorCode.NONE || verdict === ErrorCode.INVALID_TXN_STATE) return verdict
+    if (verdict === undefined || !isNotHeld(verdict)) return ErrorCode.REQUEST_TIMED_OUT
+    if (transaction?.producerEpoch === open.producerEpoch && participant?.isRestoring === false) {
+      return this.#orphans.abort(participant, transaction)
+    }
+    const hasOtherEpoch =
+      transaction !== undefined && transaction.producerEpoch !== open.producerEpoch
+    if (hasOtherEpoch || verdict === ErrorCode.INVALID_PRODUCER_EPOCH) {
+      return ErrorCode.INVALID_PRODUCER_EPOCH
+    }
+    if (located === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    return participant?.isLeader === true
+      ? ErrorCode.INVALID_TXN_STATE
+      : ErrorCode.NOT_LEADER_OR_FOLLOWER
+  }
+
+  /** Has every node look for orphaned transactions at once: after a loss was accepted, before their producers' next commits adopt them. */
+  checkOrphans(): void {
+    const { cluster } = this.#options
+    if (!cluster.isEnabled()) return
+    // A node that can't be reached finds its orphans with its periodic scan.
+    for (const node of cluster.nodes()) void this.#sendOrphanCheck(node, cluster.nodeId)
+  }
+
+  /** As `checkOrphans`, for the partitions that this node leads. */
+  checkLocalOrphans(): void {
+    this.#orphans.hurry()
+  }
+
+  #route(id: string): Route<TransactionShard> {
+    if (isValidTransactionalId(id)) return this.#router.route(id)
+    return { shard: undefined, errorCode: ErrorCode.INVALID_REQUEST }
+  }
+
+  #serving(): TransactionShard[] {
+    return [...this.#router.all()].filter(({ unavailable }) => unavailable === ErrorCode.NONE)
+  }
+}

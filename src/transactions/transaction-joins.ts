@@ -1,0 +1,97 @@
+// Both ends of a join: the leader of a partition asks, and the transaction's coordinator adds or verifies the partition.
+
+import { ErrorCode } from '../protocol/error-codes.ts'
+import type { Route } from '../replicated/shard-router.ts'
+import type {
+  TransactionJoin,
+  TransactionJoinPort,
+  TransactionJoinResult,
+} from '../replicated/transaction-ports.ts'
+import type { BatchedRpcs, SendItem } from './rpc/batched-rpc.ts'
+import { JOIN_RPC, type JoinRpcResult } from './rpc/messages.ts'
+import type { TransactionCluster } from './transaction-cluster.ts'
+import { partitionsByTopic } from './transaction-metadata.ts'
+import { isValidTransactionalId } from './transaction-records.ts'
+import type { TransactionShard } from './transaction-shard.ts'
+import type { TransitionResult } from './transition-queue.ts'
+
+export interface TransactionJoinsOptions {
+  readonly cluster: Pick<
+    TransactionCluster,
+    'shardCount' | 'shardOf' | 'coordinatorOf' | 'caughtUp'
+  >
+  readonly rpcs: Pick<BatchedRpcs, 'open'>
+  readonly route: (transactionalId: string) => Route<TransactionShard>
+}
+
+/** What a partition makes of the coordinator's final errors. All others pass. */
+const FINAL_ERRORS: ReadonlyMap<number, ErrorCode> = new Map<number, ErrorCode>([
+  [ErrorCode.PRODUCER_FENCED, ErrorCode.INVALID_PRODUCER_EPOCH],
+  [ErrorCode.INVALID_PRODUCER_ID_MAPPING, ErrorCode.INVALID_PRODUCER_ID_MAPPING],
+  [ErrorCode.TRANSACTION_ABORTABLE, ErrorCode.TRANSACTION_ABORTABLE],
+  [ErrorCode.POLICY_VIOLATION, ErrorCode.TRANSACTION_ABORTABLE],
+])
+
+export class TransactionJoins implements TransactionJoinPort {
+  readonly #options: TransactionJoinsOptions
+  readonly #send: SendItem<TransactionJoin, JoinRpcResult>
+
+  constructor(options: TransactionJoinsOptions) {
+    this.#options = options
+    this.#send = options.rpcs.open(JOIN_RPC, (joins) => this.#answer(joins))
+  }
+
+  async join(join: TransactionJoin): Promise<TransactionJoinResult> {
+    const { cluster } = this.#options
+    const { transactionalId, producerId } = join
+    if (!isValidTransactionalId(transactionalId) || !Number.isSafeInteger(producerId)) {
+      return refused(ErrorCode.INVALID_PRODUCER_ID_MAPPING)
+    }
+    if (cluster.shardCount() === undefined && !(await cluster.caughtUp())) {
+      return refused(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+    }
+    const shardCount = cluster.shardCount()
+    if (shardCount === undefined) return refused(ErrorCode.INVALID_PRODUCER_ID_MAPPING)
+    const node = cluster.coordinatorOf(cluster.shardOf(transactionalId, shardCount))
+    if (node === undefined) return refused(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+    const { errorCode, position } = await this.#send(node, join)
+    if (errorCode === ErrorCode.NONE) return { kind: 'joined', position }
+    return refused(FINAL_ERRORS.get(errorCode) ?? ErrorCode.COORDINATOR_NOT_AVAILABLE)
+  }
+
+  /** The partitions that one producer adds are one transition. */
+  #answer(joins: readonly TransactionJoin[]): Promise<JoinRpcResult>[] {
+    const added = new Map<TransactionJoin, Promise<JoinRpcResult>>()
+    const byProducer = Map.groupBy(
+      joins.filter(({ verifyOnly }) => !verifyOnly),
+      (join) => `${join.producerId} ${join.producerEpoch} ${join.transactionalId}`,
+    )
+    for (const group of byProducer.values()) {
+      const { transactionalId, producerId, producerEpoch } = group[0]!
+      const partitions = partitionsByTopic(group)
+      const result = this.#onShard(transactionalId, (shard) =>
+        shard.add(transactionalId, { producerId, producerEpoch, partitions, clientVersion: 2 }),
+      )
+      for (const join of group) added.set(join, result)
+    }
+    return joins.map(
+      (join) =>
+        added.get(join) ??
+        this.#onShard(join.transactionalId, (shard) => shard.verify(join.transactionalId, join)),
+    )
+  }
+
+  async #onShard(
+    transactionalId: string,
+    act: (shard: TransactionShard) => Promise<TransitionResult>,
+  ): Promise<JoinRpcResult> {
+    const { shard } = this.#options.route(transactionalId)
+    if (shard === undefined) return JOIN_RPC.unknown
+    const { errorCode, position } = await act(shard)
+    return position === undefined ? JOIN_RPC.unknown : { errorCode, position }
+  }
+}
+
+function refused(errorCode: ErrorCode): TransactionJoinResult {
+  return { kind: 'refused', errorCode }
+}

@@ -1,0 +1,69 @@
+// The metrics of the transactions that this node coordinates.
+
+import { SECONDS } from '../base/metrics/buckets.ts'
+import type { Histogram } from '../base/metrics/histogram.ts'
+import type { Counter, Metrics } from '../base/metrics/registry.ts'
+
+export type ForcedAbortReason = 'timeout' | 'fenced' | 'operator' | 'orphan'
+
+/** Of one shard, while this node coordinates it. */
+export interface TransactionCounts {
+  readonly ids: number
+  readonly open: number
+  readonly oldestOpenMs: number
+}
+
+export interface TransactionMetrics {
+  readonly committed: Counter
+  readonly aborted: Counter
+  readonly forcedAborts: Readonly<Record<ForcedAbortReason, Counter>>
+  readonly markerSeconds: Histogram
+}
+
+export function declareTransactionMetrics(
+  metrics: Metrics,
+  counts: () => readonly TransactionCounts[],
+): TransactionMetrics {
+  const gauge = (name: string, help: string, value: () => number): void =>
+    metrics.read('gauge', { name, help }, value)
+  gauge('chronik_transactional_ids', 'Transactional ids that this node coordinates', () =>
+    counts().reduce((sum, { ids }) => sum + ids, 0),
+  )
+  gauge(
+    'chronik_transactions_open',
+    'Transactions that this node coordinates and that are ongoing or still need markers',
+    () => counts().reduce((sum, { open }) => sum + open, 0),
+  )
+  gauge(
+    'chronik_transaction_oldest_open_seconds',
+    'Age of the oldest open transaction that this node coordinates; 0 if there is none',
+    () => counts().reduce((most, { oldestOpenMs }) => Math.max(most, oldestOpenMs), 0) / 1000,
+  )
+  const ended = metrics.counters({
+    name: 'chronik_transactions_total',
+    help: 'Transactions that this node decided as their coordinator, by result: committed or aborted',
+    labels: ['result'],
+  })
+  const forced = metrics.counters({
+    name: 'chronik_transaction_forced_aborts_total',
+    help: 'Transactions that were aborted without an EndTxn request, by reason: timeout, fenced, operator or orphan',
+    labels: ['reason'],
+  })
+  return {
+    committed: ended.of('committed'),
+    aborted: ended.of('aborted'),
+    forcedAborts: {
+      timeout: forced.of('timeout'),
+      fenced: forced.of('fenced'),
+      operator: forced.of('operator'),
+      orphan: forced.of('orphan'),
+    },
+    markerSeconds: metrics.histogram(
+      {
+        name: 'chronik_transaction_markers_seconds',
+        help: 'Time from the decision of a transaction until all of its markers are committed',
+      },
+      SECONDS,
+    ),
+  }
+}

@@ -1,0 +1,86 @@
+// The records of `__transaction_state`, in Kafka's format: one key per transactional id, whose value is its whole state.
+
+import { ProtocolError } from '../protocol/errors.ts'
+import { decodeVersioned, encodeVersioned, peekVersion } from '../protocol/message.ts'
+import { transactionLogKey, transactionLogValue } from '../protocol/persisted/transaction-log.ts'
+import {
+  NO_TRANSACTION_PARTITIONS,
+  STORED_TRANSACTION_STATES,
+  type TransactionMetadata,
+} from './transaction-metadata.ts'
+
+export interface TransactionRecord {
+  readonly transactionalId: string
+  /** Null: the id has expired. */
+  readonly metadata: TransactionMetadata | null
+}
+
+interface KeyAndValue {
+  readonly key: Uint8Array | null
+  readonly value: Uint8Array | null
+}
+
+const KEY_TYPE = 0
+const VALUE_VERSION = 1
+/** The key holds the id behind an int16 length. */
+const ID_BYTES_MAX = 32_767
+
+export function isValidTransactionalId(id: string): boolean {
+  return id !== '' && Buffer.byteLength(id) <= ID_BYTES_MAX
+}
+
+export function encodeTransactionRecord(record: TransactionRecord): KeyAndValue {
+  const { transactionalId, metadata } = record
+  const key = encodeVersioned(transactionLogKey, KEY_TYPE, { transactionalId })
+  if (metadata === null) return { key, value: null }
+  const value = encodeVersioned(transactionLogValue, VALUE_VERSION, {
+    producerId: metadata.producerId,
+    previousProducerId: metadata.previousProducerId,
+    nextProducerId: metadata.nextProducerId,
+    producerEpoch: metadata.producerEpoch,
+    lastProducerEpoch: metadata.lastProducerEpoch,
+    transactionTimeoutMs: metadata.timeoutMs,
+    transactionStatus: STORED_TRANSACTION_STATES.indexOf(metadata.state),
+    transactionPartitions:
+      metadata.state === 'Empty'
+        ? null
+        : Array.from(metadata.partitions, ([topic, partitionIds]) => ({ topic, partitionIds })),
+    transactionLastUpdateTimestampMs: metadata.updatedMs,
+    transactionStartTimestampMs: metadata.startMs,
+    clientTransactionVersion: metadata.clientVersion,
+  })
+  return { key, value }
+}
+
+/** Undefined for a record of another type. Throws ProtocolError. */
+export function decodeTransactionRecord(record: KeyAndValue): TransactionRecord | undefined {
+  if (record.key === null || peekVersion(record.key) !== KEY_TYPE) return undefined
+  const { transactionalId } = decodeVersioned(transactionLogKey, record.key).value
+  if (record.value === null) return { transactionalId, metadata: null }
+  const { value } = decodeVersioned(transactionLogValue, record.value)
+  const state = STORED_TRANSACTION_STATES[value.transactionStatus]
+  if (state === undefined) {
+    throw new ProtocolError(`the transaction state ${value.transactionStatus} is unknown`)
+  }
+  if (value.producerId < 0 || value.producerEpoch < 0) {
+    throw new ProtocolError('the producer id or epoch is negative')
+  }
+  const topics = value.transactionPartitions ?? []
+  const metadata: TransactionMetadata = {
+    state,
+    producerId: value.producerId,
+    producerEpoch: value.producerEpoch,
+    previousProducerId: value.previousProducerId,
+    nextProducerId: value.nextProducerId,
+    lastProducerEpoch: value.lastProducerEpoch,
+    timeoutMs: value.transactionTimeoutMs,
+    partitions:
+      topics.length === 0
+        ? NO_TRANSACTION_PARTITIONS
+        : new Map(topics.map(({ topic, partitionIds }) => [topic, partitionIds])),
+    startMs: value.transactionStartTimestampMs,
+    updatedMs: value.transactionLastUpdateTimestampMs,
+    clientVersion: value.clientTransactionVersion >= 2 ? 2 : 0,
+  }
+  return { transactionalId, metadata }
+}

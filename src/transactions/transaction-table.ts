@@ -1,0 +1,94 @@
+// The committed state of one partition of `__transaction_state`. Every replica keeps it, so a new coordinator has nothing to load.
+
+import type { Clock } from '../env/env.ts'
+import { isUnfinished, type TransactionMetadata } from './transaction-metadata.ts'
+import type { TransactionRecord } from './transaction-records.ts'
+
+export interface TransactionRow {
+  readonly transactionalId: string
+  readonly metadata: TransactionMetadata
+  /** Of the record that holds `metadata`. */
+  readonly offset: number
+  /** When this replica first saw the unfinished transaction, by its monotonic clock. */
+  readonly seenAtMs: number
+}
+
+const ID_CHARACTERS_PER_UNIT = 256
+
+/** What an id counts against `chronik.transactional.ids.max`. */
+export const weightOfId = (id: string): number => Math.ceil(id.length / ID_CHARACTERS_PER_UNIT)
+
+export class TransactionTable {
+  readonly #clock: Pick<Clock, 'monotonicMs'>
+  readonly #rows = new Map<string, TransactionRow>()
+  /** The Ongoing and prepared rows, by producer id. */
+  readonly #unfinished = new Map<number, TransactionRow>()
+  #weight = 0
+  #lastOffset = -1
+
+  constructor(clock: Pick<Clock, 'monotonicMs'>) {
+    this.#clock = clock
+  }
+
+  get size(): number {
+    return this.#rows.size
+  }
+
+  get weight(): number {
+    return this.#weight
+  }
+
+  /** Of the last record that was applied. */
+  get lastOffset(): number {
+    return this.#lastOffset
+  }
+
+  get(transactionalId: string): TransactionRow | undefined {
+    return this.#rows.get(transactionalId)
+  }
+
+  all(): Iterable<TransactionRow> {
+    return this.#rows.values()
+  }
+
+  unfinished(): Iterable<TransactionRow> {
+    return this.#unfinished.values()
+  }
+
+  unfinishedOf(producerId: number): TransactionRow | undefined {
+    return this.#unfinished.get(producerId)
+  }
+
+  /** Returns the id's new row; undefined for a tombstone. */
+  apply(record: TransactionRecord, offset: number): TransactionRow | undefined {
+    const { transactionalId, metadata } = record
+    const before = this.#rows.get(transactionalId)
+    this.#lastOffset = offset
+    if (before !== undefined) {
+      this.#unfinished.delete(before.metadata.producerId)
+      this.#weight -= weightOfId(transactionalId)
+    }
+    if (metadata === null) {
+      this.#rows.delete(transactionalId)
+      return undefined
+    }
+    // A replica that catches up on a compacted log may not see the records between two transactions.
+    const continues =
+      before !== undefined &&
+      isUnfinished(before.metadata) &&
+      before.metadata.startMs === metadata.startMs
+    const seenAtMs = continues ? before.seenAtMs : this.#clock.monotonicMs()
+    const row = { transactionalId, metadata, offset, seenAtMs }
+    this.#rows.set(transactionalId, row)
+    this.#weight += weightOfId(transactionalId)
+    if (isUnfinished(metadata)) this.#unfinished.set(metadata.producerId, row)
+    return row
+  }
+
+  clear(): void {
+    this.#rows.clear()
+    this.#unfinished.clear()
+    this.#weight = 0
+    this.#lastOffset = -1
+  }
+}

@@ -1,0 +1,209 @@
+// Serializes the transitions of each transactional id. The table changes only on commit, so an id has at most one write in flight;
+// otherwise a timeout and an EndTxn could both decide its transaction. The commands that arrive meanwhile are decided one after the other
+// when that write is applied, and share the next one.
+
+import type { Clock } from '../env/env.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import { outcomeErrorCode } from '../replicated/coordinator-errors.ts'
+import type { CoordinatorShard } from '../replicated/coordinator-shard.ts'
+import type { ReplicatedLog } from '../replicated/replicated-log.ts'
+import type { CoordinatorPosition } from '../replicated/transaction-ports.ts'
+import type { ProducerIdAndEpoch, TransactionMetadata } from './transaction-metadata.ts'
+import type { TransactionRecord } from './transaction-records.ts'
+import type { TransactionTable } from './transaction-table.ts'
+import type { Transition, TransitionContext } from './transitions.ts'
+
+/** May be called several times. The last call counts. */
+export type DecideTransition = (
+  current: TransactionMetadata | undefined,
+  context: TransitionContext,
+) => Transition
+
+export interface TransitionResult {
+  readonly errorCode: ErrorCode
+  readonly producer?: ProducerIdAndEpoch | undefined
+  /** Of the id's latest record, where the result was confirmed. */
+  readonly position?: CoordinatorPosition
+  /** Whether the command's own record was committed. */
+  readonly wrote?: boolean
+}
+
+export interface TransitionQueueOptions {
+  readonly clock: Clock
+  readonly log: Pick<ReplicatedLog, 'readBarrier'>
+  readonly shard: CoordinatorShard<TransactionRecord>
+  readonly table: TransactionTable
+  /** Undefined: none is available at the moment. */
+  readonly nextProducerId: () => Promise<number | undefined>
+}
+
+interface Command {
+  readonly decide: DecideTransition
+  readonly freshProducerId: number | undefined
+  readonly deadlineMs: number
+  readonly resolve: (result: TransitionResult | 'needs-producer-id') => void
+}
+
+interface Decided {
+  readonly command: Command
+  readonly transition: Extract<Transition, { kind: 'respond' }>
+}
+
+/** Exists while an id has commands waiting or a write in flight. */
+interface Lane {
+  waiting: Command[]
+  /** The offset of the last record appended for the id. The lane is blocked until the table has applied it. */
+  writtenOffset: number
+  isScheduled: boolean
+}
+
+/** How long a command waits for its turn before the client is told to retry. */
+const WAIT_MS_MAX = 2_000
+const SWEEP_MS = 500
+
+export class TransitionQueue {
+  readonly #options: TransitionQueueOptions
+  readonly #lanes = new Map<string, Lane>()
+  #isSweeping = false
+
+  constructor(options: TransitionQueueOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Resolves once the transition is committed, or, if it writes nothing, once the leadership is confirmed (law R9). An unknown outcome is
+   * a retriable error. `first`: ahead of the commands that wait.
+   */
+  async submit(id: string, decide: DecideTransition, first = false): Promise<TransitionResult> {
+    let freshProducerId: number | undefined
+    for (;;) {
+      const result = await this.#enqueue(id, { decide, freshProducerId }, first)
+      if (result !== 'needs-producer-id') return result
+      freshProducerId = await this.#options.nextProducerId()
+      if (freshProducerId === undefined)
+        return { errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS }
+    }
+  }
+
+  /** This node has stopped being the coordinator. */
+  resign(): void {
+    for (const { waiting } of this.#lanes.values()) {
+      for (const { resolve } of waiting) resolve({ errorCode: ErrorCode.NOT_COORDINATOR })
+    }
+    this.#lanes.clear()
+    this.#isSweeping = false
+  }
+
+  #enqueue(
+    id: string,
+    asked: Pick<Command, 'decide' | 'freshProducerId'>,
+    first: boolean,
+  ): Promise<TransitionResult | 'needs-producer-id'> {
+    const { shard, clock } = this.#options
+    return new Promise((resolve) => {
+      if (shard.unavailable !== ErrorCode.NONE) return resolve({ errorCode: shard.unavailable })
+      const lane = this.#lanes.get(id) ?? { waiting: [], writtenOffset: -1, isScheduled: false }
+      this.#lanes.set(id, lane)
+      const command = { ...asked, deadlineMs: clock.monotonicMs() + WAIT_MS_MAX, resolve }
+      if (first) lane.waiting.unshift(command)
+      else lane.waiting.push(command)
+      this.#sweepLater()
+      if (lane.isScheduled) return
+      // In a microtask, so that the commands of one RPC share a write.
+      lane.isScheduled = true
+      void Promise.resolve().then(() => {
+        lane.isScheduled = false
+        return this.#run(id, lane)
+      })
+    })
+  }
+
+  #run(id: string, lane: Lane): void {
+    const { shard, table } = this.#options
+    const coordinatorEpoch = shard.serving
+    if (coordinatorEpoch === undefined || this.#lanes.get(id) !== lane) return
+    if (table.lastOffset < lane.writtenOffset) return
+    const { records, decided } = this.#decide(id, lane)
+    if (records.length > 0) {
+      const write = shard.append(records)
+      const offset = write.baseOffset + records.length - 1
+      void write.settled.then((error) => respond(decided, error, { coordinatorEpoch, offset }))
+      // After a refused append the sweep runs the lane again.
+      if (!write.accepted) return
+      lane.writtenOffset = offset
+      void write.ended.then(() => this.#run(id, lane))
+      return
+    }
+    if (lane.waiting.length === 0) this.#lanes.delete(id)
+    if (decided.length === 0) return
+    const position = { coordinatorEpoch, offset: table.get(id)?.offset ?? -1 }
+    void this.#options.log.readBarrier().then((outcome) => {
+      const isDeposed = shard.serving !== coordinatorEpoch
+      const error = isDeposed ? ErrorCode.NOT_COORDINATOR : outcomeErrorCode(outcome)
+      return respond(decided, error, position)
+    })
+  }
+
+  /** Leaves in the lane only the commands that wait for a transaction to complete. */
+  #decide(id: string, lane: Lane): { records: TransactionRecord[]; decided: Decided[] } {
+    const nowMs = this.#options.clock.nowMs()
+    const records: TransactionRecord[] = []
+    const decided: Decided[] = []
+    const commands = lane.waiting
+    lane.waiting = []
+    let current = this.#options.table.get(id)?.metadata
+    for (const command of commands) {
+      const { decide, freshProducerId } = command
+      const transition = decide(current, { nowMs, freshProducerId })
+      if (transition.kind === 'needs-producer-id') {
+        command.resolve(transition.kind)
+        continue
+      }
+      if (transition.kind === 'wait') lane.waiting.push(command)
+      else decided.push({ command, transition })
+      const { next } = transition
+      if (next === undefined) continue
+      if (next?.state === 'Ongoing' && records.at(-1)?.metadata?.state === 'Ongoing') records.pop()
+      records.push({ transactionalId: id, metadata: next })
+      current = next ?? undefined
+    }
+    return { records, decided }
+  }
+
+  #sweepLater(): void {
+    if (this.#isSweeping) return
+    this.#isSweeping = true
+    this.#options.shard.after(SWEEP_MS, () => {
+      this.#isSweeping = false
+      this.#sweep()
+      if (this.#lanes.size > 0) this.#sweepLater()
+    })
+  }
+
+  #sweep(): void {
+    const nowMs = this.#options.clock.monotonicMs()
+    for (const [id, lane] of this.#lanes) {
+      for (const { deadlineMs, resolve } of lane.waiting) {
+        if (deadlineMs <= nowMs) resolve({ errorCode: ErrorCode.CONCURRENT_TRANSACTIONS })
+      }
+      lane.waiting = lane.waiting.filter(({ deadlineMs }) => deadlineMs > nowMs)
+      this.#run(id, lane)
+    }
+  }
+}
+
+/** `error`: of the write or the read barrier that the decisions depend on. */
+function respond(
+  decided: readonly Decided[],
+  error: ErrorCode,
+  position: CoordinatorPosition,
+): void {
+  for (const { command, transition } of decided) {
+    const { errorCode, producer, next } = transition
+    command.resolve(
+      error === ErrorCode.NONE
+        ? { errorCode, producer, position, wrote: next !== undefined }
+        : { errorCode: error },
+    )
+  }
+}

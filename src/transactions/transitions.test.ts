@@ -1,0 +1,148 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { errorName } from '../protocol/error-codes.ts'
+import type { ProducerIdAndEpoch, TransactionMetadata } from './transaction-metadata.ts'
+import { decodeTransactionRecord, encodeTransactionRecord } from './transaction-records.ts'
+import {
+  decideAdd,
+  decideComplete,
+  decideEnd,
+  decideForcedAbort,
+  decideInit,
+  decideVerify,
+  PRODUCER_EPOCH_MAX as MAX,
+  type Transition,
+  type TransitionContext,
+} from './transitions.ts'
+
+const p = (producerId: number, producerEpoch: number) => ({ producerId, producerEpoch })
+
+/** One transactional id. Each state passes through the log's format, as in a failover. Producer ids are 1, 2, and so on. */
+class Machine {
+  current: TransactionMetadata | undefined
+  #producerIds = 0
+
+  init = (expected?: ProducerIdAndEpoch) =>
+    this.#step((context) => decideInit(this.current, { timeoutMs: 9, expected }, context))
+  add = (producer: ProducerIdAndEpoch) => {
+    const request = { ...producer, partitions: new Map([['a', [0]]]), clientVersion: 0 } as const
+    return this.#step(() => decideAdd(this.current, request, { nowMs: 1, partitionsMax: 9 }))
+  }
+  verify = (producer: ProducerIdAndEpoch, topic = 'a') =>
+    this.#step(() => decideVerify(this.current, { ...producer, topic, partition: 0 }))
+  end = (producer: ProducerIdAndEpoch, result: 'commit' | 'abort', clientVersion: 0 | 2) =>
+    this.#step((context) =>
+      decideEnd(
+        this.current,
+        { ...producer, committed: result === 'commit', clientVersion },
+        context,
+      ),
+    )
+  timeOut = () => this.#step((context) => decideForcedAbort(this.current!, false, context))
+  complete = () => this.#step(() => decideComplete(this.current!, 1))
+
+  /** The producer that goes on, `wait`, or the error. */
+  #step(decide: (context: TransitionContext) => Transition): string {
+    let step = decide({ nowMs: 1, freshProducerId: undefined })
+    if (step.kind === 'needs-producer-id')
+      step = decide({ nowMs: 1, freshProducerId: ++this.#producerIds })
+    assert.ok(step.kind !== 'needs-producer-id')
+    if (step.next !== undefined) {
+      const record = { transactionalId: 't', metadata: step.next }
+      assert.deepEqual(decodeTransactionRecord(encodeTransactionRecord(record)), record)
+      this.current = step.next ?? undefined
+    }
+    if (step.kind === 'wait') return 'wait'
+    const { producer, errorCode } = step
+    return producer ? `${producer.producerId}/${producer.producerEpoch}` : errorName(errorCode)
+  }
+}
+
+function ongoingAt(epoch: number): Machine {
+  const machine = new Machine()
+  machine.init()
+  machine.current = { ...machine.current!, producerEpoch: epoch }
+  machine.add(p(1, epoch))
+  return machine
+}
+
+test('version 1 keeps the epoch, and repeats only the result that was decided', () => {
+  const m = ongoingAt(0)
+  assert.deepEqual([m.verify(p(1, 0)), m.verify(p(1, 0), 'b')], ['NONE', 'TRANSACTION_ABORTABLE'])
+  assert.equal(m.end(p(1, 0), 'commit', 0), '1/0')
+  assert.deepEqual([m.add(p(1, 0)), m.verify(p(1, 0))], ['wait', 'TRANSACTION_ABORTABLE'])
+  const repeats = () => [m.end(p(1, 0), 'commit', 0), m.end(p(1, 0), 'abort', 0)]
+  assert.deepEqual(repeats(), ['1/0', 'INVALID_TXN_STATE'])
+  m.complete()
+  assert.deepEqual(repeats(), ['1/0', 'INVALID_TXN_STATE'])
+  assert.deepEqual([m.init(), m.end(p(1, 1), 'abort', 0)], ['1/1', 'INVALID_TXN_STATE'])
+  assert.equal(m.add(p(9, 1)), 'INVALID_PRODUCER_ID_MAPPING')
+})
+
+test('version 2 raises the epoch, so a late request cannot touch the next transaction', () => {
+  const m = ongoingAt(0)
+  assert.deepEqual([m.end(p(1, 0), 'commit', 2), m.end(p(1, 1), 'abort', 2)], ['1/1', 'wait'])
+  m.complete()
+  assert.deepEqual([m.end(p(1, 0), 'commit', 2), m.end(p(1, 0), 'commit', 0)], ['1/1', '1/1'])
+  assert.deepEqual(
+    [m.end(p(1, 0), 'abort', 2), m.end(p(1, 1), 'commit', 2)],
+    Array(2).fill('INVALID_TXN_STATE'),
+  )
+  assert.equal(m.end(p(1, 1), 'abort', 2), '1/2')
+  m.complete()
+  m.add(p(1, 2))
+  assert.deepEqual(
+    [m.end(p(1, 1), 'abort', 2), m.add(p(1, 1)), m.init(p(1, 1))],
+    Array(3).fill('PRODUCER_FENCED'),
+  )
+})
+
+test("a new producer aborts the open transaction, and the zombie never gets its successor's epoch", () => {
+  const m = ongoingAt(0)
+  assert.deepEqual(
+    [m.init(), m.current?.state, m.current?.producerEpoch],
+    ['wait', 'PrepareAbort', 1],
+  )
+  m.complete()
+  const zombie = () => [m.end(p(1, 0), 'abort', 2), m.end(p(1, 0), 'commit', 0), m.init(p(1, 0))]
+  assert.deepEqual(zombie(), Array(3).fill('PRODUCER_FENCED'))
+  assert.equal(m.init(), '1/2')
+  assert.deepEqual([m.init(), m.end(p(1, 2), 'abort', 2)], ['1/3', 'PRODUCER_FENCED'])
+})
+
+test('a producer that timed out cannot commit, and can go on', () => {
+  const m = ongoingAt(0)
+  m.timeOut()
+  m.complete()
+  assert.deepEqual(
+    [m.end(p(1, 0), 'commit', 2), m.end(p(1, 0), 'commit', 0)],
+    ['INVALID_TXN_STATE', 'PRODUCER_FENCED'],
+  )
+  assert.deepEqual([m.end(p(1, 0), 'abort', 2), m.init(p(1, 0))], ['1/1', '1/1'])
+  assert.deepEqual(
+    [m.init(p(1, 1)), m.init(p(1, 1)), m.init(p(1, 0))],
+    ['1/2', '1/2', 'PRODUCER_FENCED'],
+  )
+})
+
+test('exhausted epochs rotate the producer id, after markers with the old one', () => {
+  const ended = ongoingAt(MAX)
+  assert.deepEqual(
+    [ended.end(p(1, MAX), 'commit', 2), ended.end(p(1, MAX), 'commit', 2)],
+    ['2/0', '2/0'],
+  )
+  assert.deepEqual([ended.current?.producerId, ended.current?.producerEpoch], [1, MAX + 1])
+  assert.equal(ended.add(p(2, 0)), 'wait')
+  ended.complete()
+  assert.deepEqual([ended.end(p(1, MAX), 'commit', 2), ended.add(p(2, 0))], ['2/0', '2/0'])
+  assert.equal(ended.end(p(1, MAX), 'commit', 2), 'PRODUCER_FENCED')
+
+  const fenced = ongoingAt(MAX)
+  assert.deepEqual([fenced.init(), fenced.complete(), fenced.init()], ['wait', '2/0', '2/1'])
+  assert.equal(fenced.init(p(1, MAX)), 'PRODUCER_FENCED')
+
+  const bumped = ongoingAt(MAX)
+  bumped.end(p(1, MAX), 'abort', 0)
+  bumped.complete()
+  assert.deepEqual([bumped.init(p(1, MAX)), bumped.init(p(1, MAX))], ['2/0', '2/0'])
+})

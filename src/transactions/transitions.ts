@@ -1,0 +1,270 @@
+// The transaction state machine (KIP-98, KIP-360, KIP-890), as pure functions from an id's metadata and a request to the next step.
+
+import { assert } from '../base/assert.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import {
+  countPartitions,
+  includesPartition,
+  isPrepared,
+  NO_TRANSACTION_PARTITIONS,
+  type ProducerIdAndEpoch,
+  type TransactionMetadata,
+  type TransactionPartitions,
+  unionOfPartitions,
+} from './transaction-metadata.ts'
+
+/** The last epoch that a producer gets. The one above it, the largest int16, is left for the markers that fence this one. */
+export const PRODUCER_EPOCH_MAX = 32_766
+
+export interface TransitionContext {
+  readonly nowMs: number
+  /** An unused producer id, present once a transition has asked for one. */
+  readonly freshProducerId: number | undefined
+}
+
+/** `next` is written before anything else happens; null is a tombstone. */
+export type Transition =
+  | {
+      readonly kind: 'respond'
+      readonly errorCode: ErrorCode
+      /** What the producer continues with. */
+      readonly producer?: ProducerIdAndEpoch
+      readonly next?: TransactionMetadata | null
+    }
+  /** Decide again when the transaction that is ending is complete. */
+  | { readonly kind: 'wait'; readonly next?: TransactionMetadata }
+  /** Decide again with a fresh producer id. */
+  | { readonly kind: 'needs-producer-id' }
+
+type Current = TransactionMetadata | undefined
+
+const WAIT: Transition = { kind: 'wait' }
+const NEEDS_PRODUCER_ID: Transition = { kind: 'needs-producer-id' }
+
+export const respondWith = (errorCode: ErrorCode): Transition => ({ kind: 'respond', errorCode })
+
+const write = (next: TransactionMetadata): Transition => ({
+  kind: 'respond',
+  errorCode: ErrorCode.NONE,
+  producer: continuingProducer(next),
+  next,
+})
+
+export interface InitTransactions {
+  readonly timeoutMs: number
+  /** What a running producer has, if it asks for a new epoch (KIP-360). Undefined: a new producer, which fences all others. */
+  readonly expected: ProducerIdAndEpoch | undefined
+}
+
+export function decideInit(
+  current: Current,
+  { timeoutMs, expected }: InitTransactions,
+  context: TransitionContext,
+): Transition {
+  const { nowMs, freshProducerId } = context
+  const empty = (producer: ProducerIdAndEpoch, previousProducerId: number): Transition =>
+    write({
+      state: 'Empty',
+      producerId: producer.producerId,
+      producerEpoch: producer.producerEpoch,
+      previousProducerId,
+      nextProducerId: -1,
+      lastProducerEpoch: current === undefined ? -1 : (expected?.producerEpoch ?? -1),
+      timeoutMs,
+      partitions: NO_TRANSACTION_PARTITIONS,
+      startMs: -1,
+      updatedMs: nowMs,
+      clientVersion: current?.clientVersion ?? 0,
+    })
+  const withFreshId = (): Transition =>
+    freshProducerId === undefined
+      ? NEEDS_PRODUCER_ID
+      : empty({ producerId: freshProducerId, producerEpoch: 0 }, current?.producerId ?? -1)
+
+  if (current === undefined) return withFreshId()
+  if (isPrepared(current)) return WAIT
+  if (expected !== undefined && !isCurrent(current, expected)) {
+    // A retry, or a producer whose transaction timed out, gets the epoch that was raised for it.
+    return isPredecessor(current, expected)
+      ? empty(current, current.previousProducerId)
+      : respondWith(ErrorCode.PRODUCER_FENCED)
+  }
+  if (current.state === 'Ongoing') {
+    const next = prepareWithBump(current, 'PrepareAbort', expected === undefined, context)
+    return next === undefined ? NEEDS_PRODUCER_ID : { kind: 'wait', next }
+  }
+  if (current.producerEpoch >= PRODUCER_EPOCH_MAX) return withFreshId()
+  const { producerId, producerEpoch, previousProducerId } = current
+  return empty({ producerId, producerEpoch: producerEpoch + 1 }, previousProducerId)
+}
+
+export interface AddPartitions extends ProducerIdAndEpoch {
+  readonly partitions: TransactionPartitions
+  readonly clientVersion: 0 | 2
+}
+
+/** POLICY_VIOLATION: the transaction would have more than `partitionsMax` partitions. */
+export function decideAdd(
+  current: Current,
+  request: AddPartitions,
+  { nowMs, partitionsMax }: { readonly nowMs: number; readonly partitionsMax: number },
+): Transition {
+  if (current !== undefined && isPrepared(current)) return WAIT
+  if (current === undefined || !isCurrent(current, request)) return notCurrent(current, request)
+  const isOngoing = current.state === 'Ongoing'
+  const partitions = unionOfPartitions(current.partitions, request.partitions)
+  const count = countPartitions(partitions)
+  if (isOngoing && count === countPartitions(current.partitions)) return respondWith(ErrorCode.NONE)
+  if (count > partitionsMax) return respondWith(ErrorCode.POLICY_VIOLATION)
+  return write({
+    ...current,
+    state: 'Ongoing',
+    // The producer has used this epoch, so whoever still comes with the last one is a zombie.
+    lastProducerEpoch: -1,
+    partitions,
+    startMs: isOngoing ? current.startMs : nowMs,
+    updatedMs: nowMs,
+    clientVersion: request.clientVersion,
+  })
+}
+
+export interface ProducerInPartition extends ProducerIdAndEpoch {
+  readonly topic: string
+  readonly partition: number
+}
+
+/** Never waits: a batch that arrives while its transaction ends must not slip into the next one. */
+export function decideVerify(current: Current, request: ProducerInPartition): Transition {
+  if (current === undefined || !isCurrent(current, request)) return notCurrent(current, request)
+  const isPart =
+    current.state === 'Ongoing' && includesPartition(current, request.topic, request.partition)
+  return respondWith(isPart ? ErrorCode.NONE : ErrorCode.TRANSACTION_ABORTABLE)
+}
+
+export interface EndTransaction extends ProducerIdAndEpoch {
+  readonly committed: boolean
+  readonly clientVersion: 0 | 2
+}
+
+export function decideEnd(
+  current: Current,
+  request: EndTransaction,
+  context: TransitionContext,
+): Transition {
+  if (current === undefined) return notCurrent(current, request)
+  const { committed, clientVersion } = request
+  const state = committed ? 'PrepareCommit' : 'PrepareAbort'
+  if (isRepeatedEnd(current, request)) {
+    // The decision is durable, so the response need not wait for the markers.
+    if (isCommitted(current) !== committed) return respondWith(ErrorCode.INVALID_TXN_STATE)
+    return { kind: 'respond', errorCode: ErrorCode.NONE, producer: continuingProducer(current) }
+  }
+  if (isPrepared(current)) return WAIT
+  if (!isCurrent(current, request)) return notCurrent(current, request)
+  // A version 2 producer can't know whether its batches joined a transaction, so it may abort one that never began.
+  if (current.state !== 'Ongoing' && (committed || clientVersion !== 2)) {
+    return respondWith(ErrorCode.INVALID_TXN_STATE)
+  }
+  if (clientVersion !== 2) {
+    return write({ ...current, state, updatedMs: context.nowMs, clientVersion })
+  }
+  const next = prepareWithBump(current, state, false, context)
+  return next === undefined ? NEEDS_PRODUCER_ID : write(next)
+}
+
+/**
+ * Aborts an Ongoing transaction without its producer. After a timeout the producer may take the raised epoch and go on (`fences`
+ * false); after an operator's abort it may not.
+ */
+export function decideForcedAbort(
+  current: TransactionMetadata,
+  fences: boolean,
+  context: TransitionContext,
+): Transition {
+  assert(current.state === 'Ongoing', 'only an undecided transaction can be aborted')
+  const next = prepareWithBump(current, 'PrepareAbort', fences, context)
+  return next === undefined ? NEEDS_PRODUCER_ID : write(next)
+}
+
+/** All markers of the prepared transaction are committed. */
+export function decideComplete(current: TransactionMetadata, nowMs: number): Transition {
+  assert(isPrepared(current), 'only a decided transaction can be completed')
+  const rotates = current.nextProducerId !== -1
+  return write({
+    ...current,
+    ...continuingProducer(current),
+    state: isCommitted(current) ? 'CompleteCommit' : 'CompleteAbort',
+    previousProducerId: rotates ? current.producerId : current.previousProducerId,
+    nextProducerId: -1,
+    partitions: NO_TRANSACTION_PARTITIONS,
+    updatedMs: nowMs,
+  })
+}
+
+/** Whether the coordinator will write a marker for what the producer has open in the partition. */
+export function holdsTransaction(current: TransactionMetadata, open: ProducerInPartition): boolean {
+  if (current.producerId !== open.producerId) return false
+  if (!includesPartition(current, open.topic, open.partition)) return false
+  // Batches of an earlier epoch are not part of the Ongoing transaction, whose commit would adopt them.
+  return isPrepared(current) || open.producerEpoch >= current.producerEpoch
+}
+
+/** Undefined: the epochs are exhausted, and there is no fresh producer id. */
+function prepareWithBump(
+  current: TransactionMetadata,
+  state: 'PrepareCommit' | 'PrepareAbort',
+  fences: boolean,
+  { nowMs, freshProducerId }: TransitionContext,
+): TransactionMetadata | undefined {
+  const nextProducerId = current.producerEpoch >= PRODUCER_EPOCH_MAX ? freshProducerId : -1
+  if (nextProducerId === undefined) return undefined
+  return {
+    ...current,
+    state,
+    producerEpoch: Math.min(current.producerEpoch, PRODUCER_EPOCH_MAX) + 1,
+    nextProducerId,
+    lastProducerEpoch: fences ? -1 : current.producerEpoch,
+    startMs: current.state === 'Ongoing' ? current.startMs : nowMs,
+    updatedMs: nowMs,
+    clientVersion: 2,
+  }
+}
+
+/** Whether the request is about the transaction that was decided last. */
+function isRepeatedEnd(current: TransactionMetadata, request: EndTransaction): boolean {
+  if (current.state === 'Empty' || current.state === 'Ongoing') return false
+  if (request.clientVersion === 2) return isPredecessor(current, request)
+  if (current.clientVersion !== 2) return isCurrent(current, request)
+  // Flink repeats a commit after a restart, perhaps in version 1. After an abort such a producer could not learn its new epoch.
+  return isCommitted(current) && isPredecessor(current, request)
+}
+
+function isCommitted({ state }: TransactionMetadata): boolean {
+  return state === 'PrepareCommit' || state === 'CompleteCommit'
+}
+
+function isCurrent(current: TransactionMetadata, producer: ProducerIdAndEpoch): boolean {
+  const { producerId, producerEpoch } = producer
+  return current.producerId === producerId && current.producerEpoch === producerEpoch
+}
+
+/** Whether the last bump, which may have rotated the producer id, was made for this producer. */
+function isPredecessor(current: TransactionMetadata, producer: ProducerIdAndEpoch): boolean {
+  const { lastProducerEpoch, producerEpoch, previousProducerId, producerId } = current
+  if (lastProducerEpoch === -1 || lastProducerEpoch !== producer.producerEpoch) return false
+  return producer.producerId === (producerEpoch === 0 ? previousProducerId : producerId)
+}
+
+function continuingProducer(metadata: TransactionMetadata): ProducerIdAndEpoch {
+  const { nextProducerId, producerId, producerEpoch } = metadata
+  return nextProducerId === -1
+    ? { producerId, producerEpoch }
+    : { producerId: nextProducerId, producerEpoch: 0 }
+}
+
+function notCurrent(current: Current, { producerId }: ProducerIdAndEpoch): Transition {
+  const isKnown =
+    producerId >= 0 &&
+    (producerId === current?.producerId || producerId === current?.previousProducerId)
+  return respondWith(isKnown ? ErrorCode.PRODUCER_FENCED : ErrorCode.INVALID_PRODUCER_ID_MAPPING)
+}
