@@ -118,8 +118,8 @@ export class ClientConnection {
     })
     this.#login = begun?.login
     this.#taker = begun?.gate ?? options.dispatcher
-    this.#origin = this.#originOf(options.principal, begun?.login, begun === undefined)
     this.#openedMs = options.clock.monotonicMs()
+    this.#origin = this.#originOf(options.principal, begun?.login, begun === undefined)
     this.#lastActiveMs = this.#openedMs
     options.connection.start({
       onData: (chunk) => this.#onData(chunk),
@@ -136,10 +136,11 @@ export class ClientConnection {
   #originOf(principal: Principal, login: Login | undefined, isKnown: boolean): RequestOrigin {
     const arrivedMs = (): number => this.#arrivedMs
     return {
-      ...{ principal, login },
+      ...{ principal, login, connectedAtMs: this.#openedMs },
       limits: isKnown ? this.#options.quotas?.of(principal) : undefined,
       listener: this.#options.listener,
       clientHost: this.remoteHost,
+      onAccepted: () => this.#accepted(),
       get arrivedMs() {
         return arrivedMs()
       },
@@ -366,6 +367,15 @@ export class ClientConnection {
     this.#reservedFrame = undefined
     this.#reserved = 0
     this.#knowsRequests = true
+  }
+
+  /** The request that the next one waits for has taken its place. */
+  #accepted(): void {
+    const slot = this.#slots.at(-1)
+    if (slot?.blocks !== true || slot.answer !== undefined) return
+    slot.blocks = false
+    this.#busy = false
+    this.#pump()
   }
 
   #answered(slot: Slot, answer: Answer): void {

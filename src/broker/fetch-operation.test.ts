@@ -44,6 +44,7 @@ function operation(
     currentLeaderEpoch: -1,
     lastFetchedEpoch: -1,
     toldHighWatermark: -1,
+    toldLastStableOffset: -1,
     toldLogStart: -1,
   }))
   const fetch = new FetchOperation({

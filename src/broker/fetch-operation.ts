@@ -26,6 +26,8 @@ export interface FetchLimits {
   readonly lateWaitMs: number
   readonly minBytes: number
   readonly maxBytes: number
+  /** Default: `read_uncommitted`. */
+  readonly readCommitted?: boolean
 }
 
 /** What was found for one target, in the order of the targets. */
@@ -135,7 +137,7 @@ export class FetchOperation {
     for (const [i, { answer }] of found.entries()) {
       if (isUrgent(answer)) return found
       const target = targets[i]!
-      const bytes = readableBytes(target, answer, Math.min(target.maxBytes, bytesLeft))
+      const bytes = this.#readableBytes(target, answer, Math.min(target.maxBytes, bytesLeft))
       readable.push(bytes)
       sum += bytes
       bytesLeft -= answer.records?.bytes ?? 0
@@ -181,7 +183,7 @@ export class FetchOperation {
       watched.moved = false
       const { target, partition } = watched
       const answer = partition.fetch(
-        readOf(target, { maxBytes: target.maxBytes, minOneBatch: true }),
+        this.#readOf(target, { maxBytes: target.maxBytes, minOneBatch: true }),
       )
       // Not in memory: whatever it is, it is more than there was.
       if (answer instanceof Promise) {
@@ -191,7 +193,7 @@ export class FetchOperation {
       }
       // Its disk has let go of it meanwhile.
       if (isUrgent(answer) || answer.readElsewhere !== undefined) return this.#finish()
-      const bytes = readableBytes(target, answer, target.maxBytes)
+      const bytes = this.#readableBytes(target, answer, target.maxBytes)
       answer.records?.release?.()
       this.#bytes += bytes - watched.bytes
       watched.bytes = bytes
@@ -231,7 +233,9 @@ export class FetchOperation {
       const left = limits.maxBytes - (this.#late?.reservedBytes ?? 0) - bytesRead
       const maxBytes = Math.max(0, Math.min(target.maxBytes, left))
       // KIP-74: the first records are returned whole even over the limits, so that a large batch stops nobody.
-      const answer = partition.fetch(readOf(target, { maxBytes, minOneBatch: bytesRead === 0 }))
+      const answer = partition.fetch(
+        this.#readOf(target, { maxBytes, minOneBatch: bytesRead === 0 }),
+      )
       if (answer instanceof Promise) {
         return answer.then((settled) => {
           this.#take(found, { partition, answer: settled })
@@ -251,35 +255,39 @@ export class FetchOperation {
     this.#late ??= new LateReads(limits.maxBytes, () => this.#onLate())
     this.#late.begin(i, one, targets[i]!.maxBytes)
   }
-}
 
-function readOf(target: FetchTarget, bounds: FetchBounds): FetchRequest {
-  return {
-    fetchOffset: asOffset(target.fetchOffset),
-    currentLeaderEpoch: target.currentLeaderEpoch,
-    lastFetchedEpoch: target.lastFetchedEpoch,
-    ...bounds,
+  #readOf(target: FetchTarget, bounds: FetchBounds): FetchRequest {
+    return {
+      fetchOffset: asOffset(target.fetchOffset),
+      currentLeaderEpoch: target.currentLeaderEpoch,
+      lastFetchedEpoch: target.lastFetchedEpoch,
+      readCommitted: this.#options.limits.readCommitted === true,
+      ...bounds,
+    }
+  }
+
+  /**
+   * What counts towards minBytes. A read gives whole batches only, and ends at its limit, at the end of a segment and where memory begins.
+   * Where there is more behind it, it counts as full: waiting would bring no more. (Kafka fills up with a part of the next batch.)
+   */
+  #readableBytes({ fetchOffset }: FetchTarget, answer: FetchAnswer, maxBytes: number): number {
+    const { records, highWatermark, lastStableOffset, readElsewhere } = answer
+    if (readElsewhere !== undefined) return 0
+    const end = this.#options.limits.readCommitted === true ? lastStableOffset : highWatermark
+    const bytes = records?.bytes ?? 0
+    return (records?.next ?? fetchOffset) < end ? Math.max(bytes, maxBytes) : bytes
   }
 }
 
-/**
- * What counts towards minBytes. A read gives whole batches only, and ends at its limit, at the end of a segment and where memory begins.
- * Where there is more behind it, it counts as full: waiting would bring no more. (Kafka fills up with a part of the next batch.)
- */
-function readableBytes(
-  { fetchOffset }: FetchTarget,
-  { records, highWatermark, readElsewhere }: FetchAnswer,
-  maxBytes: number,
-): number {
-  if (readElsewhere !== undefined) return 0
-  const bytes = records?.bytes ?? 0
-  return (records?.next ?? fetchOffset) < highWatermark ? Math.max(bytes, maxBytes) : bytes
-}
-
 /** Since `answer` was given. */
-function hasMoved({ log }: Partition, target: FetchTarget, answer: FetchAnswer): boolean {
+function hasMoved(
+  { log, lastStableOffset }: Partition,
+  target: FetchTarget,
+  answer: FetchAnswer,
+): boolean {
   return (
     log.highWatermark !== answer.highWatermark ||
+    (lastStableOffset ?? -1) !== answer.lastStableOffset ||
     log.logStart !== answer.logStart ||
     checkLeader(log.role, target.currentLeaderEpoch) !== ErrorCode.NONE
   )

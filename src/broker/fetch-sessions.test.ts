@@ -53,6 +53,7 @@ function request(changes: Partial<Request> = {}, indexes: readonly number[] = [0
 const told = (changes: Partial<Told> = {}): Told => ({
   errorCode: 0,
   highWatermark: 5,
+  lastStableOffset: 0,
   logStart: 0,
   recordBytes: 0,
   diverging: false,
@@ -123,6 +124,7 @@ test('only what changed is told, an error until it is over, and who gave records
   )
   assert.equal(sessions.mustTell(second, c, told()), true)
   assert.equal(sessions.mustTell(second, a, told({ logStart: 1 })), true)
+  assert.equal(sessions.mustTell(second, a, told({ logStart: 1, lastStableOffset: 1 })), true)
   assert.equal(sessions.mustTell(second, b, told({ highWatermark: 6 })), true)
   const third = next(sessions, sessionId, 3)
   assert.equal(sessions.isCurrent(second), false)

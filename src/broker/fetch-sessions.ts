@@ -25,6 +25,7 @@ export interface FetchTarget {
   lastFetchedEpoch: number
   /** As last told to the client of a session; -1 when it is to be told again. */
   toldHighWatermark: number
+  toldLastStableOffset: number
   toldLogStart: number
 }
 
@@ -32,6 +33,7 @@ export interface FetchTarget {
 export interface Told {
   readonly errorCode: number
   readonly highWatermark: number
+  readonly lastStableOffset: number
   readonly logStart: number
   readonly recordBytes: number
   readonly diverging: boolean
@@ -150,6 +152,7 @@ export class FetchSessions {
       told.errorCode !== ErrorCode.NONE ||
       told.diverging ||
       told.highWatermark !== target.toldHighWatermark ||
+      told.lastStableOffset !== target.toldLastStableOffset ||
       told.logStart !== target.toldLogStart
     if (!changed) return false
     remember(target, told)
@@ -204,6 +207,7 @@ function keyOf(target: {
 /** An error makes the client be told again once it is over. */
 function remember(target: FetchTarget, told: Told): void {
   target.toldHighWatermark = told.errorCode === ErrorCode.NONE ? told.highWatermark : -1
+  target.toldLastStableOffset = told.lastStableOffset
   target.toldLogStart = told.logStart
 }
 
@@ -220,6 +224,7 @@ function targetsOf(request: RequestOf<typeof fetch>): FetchTarget[] {
         currentLeaderEpoch: asked.currentLeaderEpoch,
         lastFetchedEpoch: asked.lastFetchedEpoch,
         toldHighWatermark: -1,
+        toldLastStableOffset: -1,
         toldLogStart: -1,
       })
     }

@@ -27,8 +27,8 @@ function rig() {
     },
     producers: {
       expire: (ms: number) => void done.push(`expire ${name} ${ms}`),
-      saveWhereResting: () => void done.push(`snapshot ${name}`),
     },
+    checkpoint: () => void done.push(`snapshot ${name}`),
   })
   const log = loggerInto(errors)
   const config = {
@@ -186,7 +186,8 @@ test('retention that one partition has to wait for, or that fails, keeps no othe
     makeRoom: () => Promise.resolve(),
     isCompacted: false,
     compact: () => Promise.resolve(undefined),
-    producers: { expire() {}, saveWhereResting() {} },
+    producers: { expire() {} },
+    checkpoint() {},
   })
   const all = [
     partition('stuck', () => new Promise(() => {})),
@@ -222,7 +223,8 @@ test('thousands of partitions with nothing to do leave others their turns', asyn
     makeRoom: () => Promise.resolve(),
     isCompacted: false,
     compact: () => Promise.resolve(undefined),
-    producers: { expire: () => {}, saveWhereResting: () => {} },
+    producers: { expire: () => {} },
+    checkpoint: () => {},
   }
   const log = loggerInto([])
   let turns = 0

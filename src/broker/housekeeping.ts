@@ -21,8 +21,11 @@ const DONE_WAIT_MS_MAX = 1_000
 const PARTITIONS_PER_TURN = 200
 
 /** What is done to a partition. */
-type Kept = Pick<Partition, 'applyRetention' | 'compact' | 'isCompacted' | 'makeRoom'> & {
-  readonly producers: Pick<Partition['producers'], 'expire' | 'saveWhereResting'>
+type Kept = Pick<
+  Partition,
+  'applyRetention' | 'checkpoint' | 'compact' | 'isCompacted' | 'makeRoom'
+> & {
+  readonly producers: Pick<Partition['producers'], 'expire'>
 }
 
 interface HousekeepingServices {
@@ -196,6 +199,6 @@ export class Housekeeping {
   }
 
   async #saveSnapshots(): Promise<void> {
-    for await (const partition of this.#inTurns()) partition.producers.saveWhereResting()
+    for await (const partition of this.#inTurns()) partition.checkpoint()
   }
 }

@@ -40,7 +40,13 @@ function fetched(
   t.after(() => longPolls.close())
   const targets = partitions.map((_, index) => ({
     ...{ topic: 'topic', topicId: '', index, fetchOffset: 0, maxBytes: 1 << 20 },
-    ...{ currentLeaderEpoch: -1, lastFetchedEpoch: -1, toldHighWatermark: -1, toldLogStart: -1 },
+    ...{
+      currentLeaderEpoch: -1,
+      lastFetchedEpoch: -1,
+      toldHighWatermark: -1,
+      toldLastStableOffset: -1,
+      toldLogStart: -1,
+    },
   }))
   const limits = { maxWaitMs: 60_000, lateWaitMs: 60_000, minBytes: 1, maxBytes: 1 << 20, ...given }
   const find = ({ index }: { readonly index: number }) => partitions[index]!

@@ -18,6 +18,28 @@ export function declarePartitionMetrics(metrics: Metrics, parts: Parts): void {
   declareTraffic(metrics, parts)
   declareReplicas(metrics, parts)
   declareTotals(metrics, parts)
+  declareTransactions(metrics, parts)
+}
+
+function declareTransactions(metrics: Metrics, { partitions }: Parts): void {
+  const gauge = (name: string, help: string, add: (value: number, of: Partition) => number): void =>
+    metrics.readEach('gauge', { name, help, labels: [] }, () => reduced(partitions.all(), add))
+  gauge(
+    'chronik_partitions_open_transactions',
+    'Open transactions in the partitions that this node leads; a transaction counts once per partition',
+    (sum, { isLeader, producers }) =>
+      isLeader && producers.inStep ? sum + producers.state.ledger.openCount : sum,
+  )
+  gauge(
+    'chronik_partitions_oldest_transaction_age_seconds',
+    'Age of the oldest open transaction in the partitions that this node leads; 0 if none is open',
+    (oldest, partition) => Math.max(oldest, oldestTransactionSeconds(partition) ?? 0),
+  )
+}
+
+function oldestTransactionSeconds({ isLeader, producers }: Partition): number | undefined {
+  const ageMs = isLeader ? producers.oldestTransactionAgeMs : undefined
+  return ageMs === undefined ? undefined : ageMs / 1000
 }
 
 function declareTraffic(metrics: Metrics, { partitions }: Parts): void {
@@ -70,6 +92,17 @@ function declareReplicas(metrics: Metrics, { partitions, cluster }: Parts): void
     ({ log }) => log.logEnd.offset,
   )
   each('high_watermark', 'High watermark, as known to this replica', ({ log }) => log.highWatermark)
+  each(
+    'last_stable_offset',
+    'Last stable offset of this replica, for partitions that have had a transaction',
+    ({ producers, lastStableOffset }) =>
+      producers.state.ledger.isUnused ? undefined : lastStableOffset,
+  )
+  each(
+    'oldest_transaction_age_seconds',
+    'Age of the transaction that holds back the last stable offset, reported by the leader while one is open',
+    oldestTransactionSeconds,
+  )
   each('bytes', 'Log size of this replica', ({ log }) => log.bytes)
   each('epoch', 'Current leader epoch of this replica', ({ role }) => role.epoch)
   each('is_leader', 'Whether this replica is the leader: 1 or 0', ({ isLeader }) =>
@@ -82,7 +115,9 @@ function declareReplicas(metrics: Metrics, { partitions, cluster }: Parts): void
 
 function declareTotals(metrics: Metrics, { partitions, cluster }: Parts): void {
   const count = (name: string, help: string, holds: (partition: Partition) => boolean): void =>
-    metrics.readEach('gauge', { name, help, labels: [] }, () => counted(partitions.all(), holds))
+    metrics.readEach('gauge', { name, help, labels: [] }, () =>
+      reduced(partitions.all(), (sum, partition) => (holds(partition) ? sum + 1 : sum)),
+    )
   const replicasOf = ({ topicId, index }: Partition): number =>
     cluster.metadata.image.topicsById.get(topicId)?.partitions[index]?.replicas.length ?? 0
   count('chronik_partitions', 'Partitions with a replica on this node', () => true)
@@ -109,14 +144,14 @@ function declareTotals(metrics: Metrics, { partitions, cluster }: Parts): void {
   )
 }
 
-function* counted(
+function* reduced(
   partitions: Iterable<Partition>,
-  holds: (partition: Partition) => boolean,
+  add: (value: number, partition: Partition) => number,
 ): Iterable<(Series & { readonly value: number }) | Pause> {
   let value = 0
   for (const partition of inTurns(partitions)) {
     if (partition === undefined) yield undefined
-    else if (holds(partition)) value++
+    else value = add(value, partition)
   }
   yield { labels: [], value }
 }

@@ -5,9 +5,11 @@ import { isRestoring } from '../base/config/topic-configs.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import * as header from '../records/batch-header.ts'
+import { hasTransactionalBatch, isOfTransactionAt, markerAt } from '../records/markers.ts'
 import { retireProducerIds } from '../records/retired-producer-ids.ts'
 import { rejectionErrorCode } from './errors.ts'
 import type { ProduceResult, ProduceTarget } from './produce.ts'
+import { LEVEL_REQUIRED } from './transactions/participant.ts'
 
 export interface RestoredRecords {
   /** Taken over. Whole batches that follow one another without a gap. */
@@ -21,7 +23,7 @@ export function appendRestored(
   target: ProduceTarget,
   { records, at }: RestoredRecords,
 ): ProduceResult {
-  const { log, config, producers } = target
+  const { log, config, transactions } = target
   if (log.role.kind !== 'leader' || log.handsOver) return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   if (!isRestoring(config)) {
     return refused(ErrorCode.INVALID_REQUEST, 'the topic is not being restored')
@@ -36,11 +38,13 @@ export function appendRestored(
   const problem = problemOf(records ?? new Uint8Array(0), at)
   if (problem !== undefined) return refused(ErrorCode.CORRUPT_MESSAGE, problem)
   const batches = records!
+  if (!transactions.isEnabled && hasTransactionalBatch(batches)) {
+    return refused(ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT, LEVEL_REQUIRED)
+  }
   // `chronik restore` does this too, for nodes of version 0.2.0. The command of that version does not.
   retireProducerIds(batches)
   const result = log.append(batches)
   if (result.kind === 'rejected') return refused(rejectionErrorCode(result.reason))
-  producers.onAppended(batches)
   target.traffic.producedBytes += batches.length
   for (const start of header.batchesIn(batches)) {
     target.traffic.producedRecords += header.recordCountAt(batches, start)
@@ -64,10 +68,22 @@ function problemOf(bytes: Uint8Array, from: number): string | undefined {
     }
     const crc = crc32c(bytes.subarray(at + header.ATTRIBUTES_AT, at + length))
     if (crc !== header.crcAt(bytes, at)) return `the batch at offset ${next} has a wrong CRC`
+    if (isOfTransactionAt(bytes, at) && !isWellFormedTransactional(bytes, at)) {
+      return `the batch at offset ${next} is neither a transaction's records nor its marker`
+    }
     next = header.nextOffsetAt(bytes, at)
     at += length
   }
   return at === 0 ? 'there is no batch' : undefined
+}
+
+function isWellFormedTransactional(bytes: Uint8Array, at: number): boolean {
+  const producerId = header.producerIdAt(bytes, at)
+  if (!Number.isSafeInteger(producerId) || producerId < 0) return false
+  if (!header.isControlAt(bytes, at)) return true
+  const count = header.recordCountAt(bytes, at)
+  const isMarker = count === 1 && markerAt(bytes, at) !== undefined
+  return header.isTransactionalAt(bytes, at) && (count === 0 || isMarker)
 }
 
 function refused(error: ErrorCode, message: string | null = null): ProduceResult {

@@ -24,6 +24,11 @@ function led(log: StoredLog, highWatermark = log.end.offset): ReadableRecords {
       readBarrier: () => assert.fail('nobody asks beyond the end'),
     },
     older: undefined,
+    stable: {
+      ...{ lastStableOffset: highWatermark, hasFailed: false },
+      load: () => Promise.resolve(),
+      abortedIn: () => [],
+    },
   }
 }
 
@@ -158,10 +163,10 @@ test('a log that was cut back below its high watermark is not searched for ever'
   const log = await machine.open()
   append(log, [{ key: 'k', value: value(1) }])
   const ahead = asOffset(log.end.offset + 3)
-  const { log: cut, older } = led(log)
+  const { log: cut, ...rest } = led(log)
   const logEnd = { ...log.end, offset: ahead }
   const answer = await readForFetch(
-    { log: { ...cut, logEnd, highWatermark: ahead }, older },
+    { log: { ...cut, logEnd, highWatermark: ahead }, ...rest },
     at(log.end.offset),
   )
   assert.deepEqual(answer.records, { chunks: [], bytes: 0, next: ahead })

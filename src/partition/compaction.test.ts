@@ -139,16 +139,13 @@ test('a tombstone ends older values, stays for delete.retention.ms, and is journ
   assert.deepEqual([...latest(await contents(machine, again)).keys()], ['last', 'active'])
 })
 
-test('what is transactional stays as it is, and the last batches of a producer keep their sequences', async () => {
+test('the last batches of a producer keep their sequences', async () => {
   const machine = new Machine()
   const log = await machine.open()
   const producer = (baseSequence: number) => ({ producerId: 4, producerEpoch: 0, baseSequence })
   for (let i = 0; i < 7; i++)
     append(log, [{ key: 'k', value: value(i) }], { producer: producer(i) })
-  append(log, [{ key: 't', value: value(2) }], {
-    producer: { producerId: 9, producerEpoch: 1, baseSequence: 0 },
-    transactional: true,
-  })
+  append(log, [{ key: 'u', value: value(2) }])
   append(log, [{ key: null, value: value(3) }])
   append(log, [{ key: 't', value: value(4) }])
   append(log, [{ key: 'k', value: value(5) }])

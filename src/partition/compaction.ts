@@ -6,17 +6,26 @@
 // - Each offset stays in a batch: where whole batches went, one filler without records stands for the run of them.
 // - While the cluster is at the first level of formats, a tombstone goes `delete.retention.ms` after its own timestamp, not after the
 //   pass that first met it (KIP-534).
-// - Transactional and control batches stay as they are: they neither go nor outlive other records.
+//
+// `transactions/cleaner.ts` has the rules for aborted records and markers.
 
+import { assert } from '../base/assert.ts'
 import { asOffset, type Offset } from '../base/brand.ts'
 import * as header from '../records/batch-header.ts'
 import { FILLER_OFFSETS_MAX, isFillerAt } from '../records/filler.ts'
-import { deleteHorizonAt, emptiedBatch, filterBatch, type FilterRecord } from '../records/filter.ts'
+import {
+  deleteHorizonAt,
+  emptiedBatch,
+  filterBatch,
+  type FilterRecord,
+  markerWithHorizon,
+} from '../records/filter.ts'
 import { StoreError, type SegmentInfo, type StoredLog } from '../storage/store.ts'
 import { recordsWithoutHeaders } from '../records/read.ts'
 import { type CompactedBatch, CompactionOutput, NO_HORIZON } from './compaction-output.ts'
 import { KeyOffsets } from './key-offsets.ts'
 import { BATCHES_PER_PRODUCER } from './producer-state.ts'
+import { type CompactedTransactions, TransactionCleaner } from './transactions/cleaner.ts'
 
 export type CompactableLog = Pick<
   StoredLog,
@@ -37,6 +46,8 @@ export interface CompactionOptions {
   readonly dirtyFrom?: Offset
   /** Tombstones from here on stay. Default: none do for this reason. */
   readonly tombstonesUpTo?: Offset
+  /** Absent only for a log without transactional batches. */
+  readonly transactions?: CompactedTransactions
   /** For the keys of one call, roughly. */
   readonly keyBytesMax?: number
   /** Awaited after each piece of work (128 KiB that were read); the caller sets the pace. It may throw to end the call. */
@@ -60,6 +71,8 @@ export type CompactionResult =
       readonly bytesAfter: number
       /** When the last of the tombstones that are left may go; absent: none says so. */
       readonly deleteHorizonMs?: number
+      /** The offsets of the abort markers that are left, ascending; absent: there are none. */
+      readonly abortsKept?: readonly Offset[]
     }
   /** What was replaced until then stays so. */
   | { readonly kind: 'interrupted'; readonly why: string }
@@ -69,6 +82,19 @@ const KEY_BYTES_MAX = 128 * 1024 * 1024
 const READ_BYTES = 128 * 1024
 /** What is known of a producer. */
 const PRODUCER_BYTES = 128
+
+const NO_TRANSACTIONS: CompactedTransactions = {
+  abortedIn() {
+    assert(false, 'a log with transactional batches is compacted without its aborted index')
+    return []
+  },
+  isRemembered: () => true,
+}
+
+/** One call of `compactOnce`. */
+interface Pass extends CompactionOptions {
+  readonly cleaner: TransactionCleaner
+}
 
 /** Compacts what may be compacted, once. Rejects with what `pause` throws, and on batches that can't be read. */
 export async function compactOnce(
@@ -83,11 +109,13 @@ export async function compactOnce(
   if (sealedTo === undefined) return { kind: 'nothing' }
   const totals = { records: 0, kept: 0, bytesBefore: 0, bytesAfter: 0 }
   let deleteHorizonMs = NO_HORIZON
+  const cleaner = new TransactionCleaner(options.transactions ?? NO_TRANSACTIONS)
+  const pass = { ...options, cleaner }
   try {
-    const newest = await findNewest(log, sealedTo, options)
+    const newest = await findNewest(log, sealedTo, pass)
     const touched = sealed.filter((segment) => segment.baseOffset < newest.upTo)
     for (const group of groupSegments(touched, options.segmentBytes)) {
-      const done = await rewriteGroup(log, group, newest, options)
+      const done = await rewriteGroup(log, group, newest, pass)
       if (done === undefined) return { kind: 'interrupted', why: 'the segments changed' }
       totals.records += done.records
       totals.kept += done.kept
@@ -98,6 +126,7 @@ export async function compactOnce(
     return {
       ...{ kind: 'compacted', cleanedTo: newest.upTo, sealedTo, ...totals },
       ...(deleteHorizonMs === NO_HORIZON ? {} : { deleteHorizonMs }),
+      ...(cleaner.abortsKept.length === 0 ? {} : { abortsKept: cleaner.abortsKept }),
     }
   } catch (error) {
     if (!(error instanceof StoreError)) throw error
@@ -134,19 +163,17 @@ export function fateOf(
   return mayGo && record.timestampMs < tombstones.before ? 'expired' : 'stays'
 }
 
-async function findNewest(
-  log: CompactableLog,
-  end: Offset,
-  options: CompactionOptions,
-): Promise<NewestOffsets> {
+async function findNewest(log: CompactableLog, end: Offset, options: Pass): Promise<NewestOffsets> {
   const offsets = new KeyOffsets()
   const lastOfProducer = new Map<number, Offset[]>()
   const bytesMax = options.keyBytesMax ?? KEY_BYTES_MAX
   const from = asOffset(Math.max(log.localStart, options.dirtyFrom ?? 0))
   let upTo = from
-  for await (const { chunk, at } of batchesOf(log, { from: upTo, end }, options.pause)) {
+  for await (const { chunk, at } of batchesOf(log, { from: upTo, end }, options)) {
     const baseOffset = header.baseOffsetAt(chunk, at)
-    if (!isLeftAlone(chunk, at)) {
+    if (header.isControlAt(chunk, at)) {
+      options.cleaner.noteMarker(baseOffset)
+    } else if (!options.cleaner.isAborted(chunk, at)) {
       // One batch is always looked at, or there would be no progress.
       if (offsets.bytes + lastOfProducer.size * PRODUCER_BYTES > bytesMax) break
       for (const { key, offset } of recordsWithoutHeaders(chunk, at)) {
@@ -155,7 +182,7 @@ async function findNewest(
       }
     }
     const producerId = header.producerIdAt(chunk, at)
-    if (producerId >= 0) {
+    if (producerId >= 0 && !header.isTransactionalAt(chunk, at)) {
       const last = lastOfProducer.get(producerId) ?? []
       if (last.length === BATCHES_PER_PRODUCER) last.shift()
       last.push(baseOffset)
@@ -206,7 +233,7 @@ async function rewriteGroup(
   log: CompactableLog,
   group: readonly SegmentInfo[],
   newest: NewestOffsets,
-  options: CompactionOptions,
+  options: Pass,
 ): Promise<GroupTotals | undefined> {
   const range = { from: group[0]!.baseOffset, to: group.at(-1)!.endOffset }
   const rewriter = await log.rewriteSegments(range)
@@ -214,8 +241,10 @@ async function rewriteGroup(
   try {
     const output = new CompactionOutput(range.from, (bytes) => rewriter.write(bytes))
     const from = asOffset(Math.max(range.from, log.localStart))
-    for await (const { chunk, at } of batchesOf(log, { from, end: range.to }, options.pause)) {
-      const batch = compactBatch(chunk, at, newest, options)
+    for await (const { chunk, at } of batchesOf(log, { from, end: range.to }, options)) {
+      const batch = header.isControlAt(chunk, at)
+        ? compactMarker(chunk, at, newest, options)
+        : compactBatch(chunk, at, newest, options, options.cleaner)
       await output.add(batch)
     }
     await output.flush()
@@ -240,20 +269,11 @@ export function compactBatch(
     CompactionOptions,
     'now' | 'deleteRetentionMs' | 'deleteHorizons' | 'tombstonesUpTo'
   >,
+  cleaner = new TransactionCleaner(NO_TRANSACTIONS),
 ): CompactedBatch {
-  const base = header.baseOffsetAt(chunk, at)
-  const last = header.lastOffsetAt(chunk, at)
-  const epoch = header.leaderEpochAt(chunk, at)
-  const whole = chunk.subarray(at, at + header.batchBytesAt(chunk, at))
-  const same = {
-    ...{ base, last, epoch, tombstonesRemovedBelow: asOffset(0) },
-    ...{ deleteHorizonMs: NO_HORIZON, saysMore: false },
-  }
-  if (isFillerAt(chunk, at)) return { ...same, bytes: undefined, records: 0, kept: 0 }
-  if (isLeftAlone(chunk, at)) {
-    const records = header.recordCountAt(chunk, at)
-    return { ...same, bytes: whole, records, kept: records }
-  }
+  const same = unchanged(chunk, at)
+  if (isFillerAt(chunk, at)) return { ...same, bytes: undefined }
+  const { base, last, epoch } = same
   const upTo = options.tombstonesUpTo ?? newest.upTo
   const tombstones = { upTo, before: expiryOf(chunk, at, options) }
   // Only what this pass has looked at was met by it.
@@ -267,8 +287,20 @@ export function compactBatch(
     if (fate === 'expired') tombstonesRemovedBelow = record.offset + 1
     return fate === 'stays'
   }
-  const { batch, records, kept, tombstones: left } = filterBatch(chunk, at, keep, horizonMs)
-  const bytes = batch ?? (keepsSequence(chunk, at, newest) ? emptiedBatch(chunk, at) : undefined)
+  const {
+    batch,
+    records,
+    kept,
+    tombstones: left,
+  } = cleaner.isAborted(chunk, at)
+    ? { batch: undefined, records: same.records, kept: 0, tombstones: 0 }
+    : filterBatch(chunk, at, keep, horizonMs)
+  const isTransactional = header.isTransactionalAt(chunk, at)
+  const isNeeded = isTransactional
+    ? cleaner.isRemembered(chunk, at)
+    : keepsSequence(chunk, at, newest)
+  const bytes = batch ?? (isNeeded ? emptiedBatch(chunk, at) : undefined)
+  if (isTransactional) cleaner.noteBatch(header.producerIdAt(chunk, at), bytes !== undefined)
   const removed = asOffset(tombstonesRemovedBelow)
   const before = deleteHorizonAt(chunk, at)
   const after = batch && deleteHorizonAt(batch, 0)
@@ -276,6 +308,36 @@ export function compactBatch(
     ...{ base, last, epoch, bytes, records, kept, tombstonesRemovedBelow: removed },
     deleteHorizonMs: left > 0 ? (after ?? NO_HORIZON) : NO_HORIZON,
     saysMore: before === undefined && after !== undefined,
+  }
+}
+
+function compactMarker(
+  chunk: Uint8Array,
+  at: number,
+  newest: NewestOffsets,
+  { cleaner, now, deleteRetentionMs, tombstonesUpTo = newest.upTo }: Pass,
+): CompactedBatch {
+  const same = unchanged(chunk, at)
+  const fate = cleaner.fateOfMarker(chunk, at, { nowMs: now, removableBelow: tombstonesUpTo })
+  if (fate === 'stays') return same
+  if (fate === 'waits') return { ...same, deleteHorizonMs: header.baseTimestampAt(chunk, at) }
+  if (fate === 'goes') {
+    return { ...same, bytes: undefined, kept: 0, tombstonesRemovedBelow: asOffset(same.last + 1) }
+  }
+  const deleteHorizonMs = Math.min(now + deleteRetentionMs, Number.MAX_SAFE_INTEGER)
+  const bytes = markerWithHorizon(chunk, at, deleteHorizonMs)
+  return { ...same, bytes, deleteHorizonMs, saysMore: true }
+}
+
+function unchanged(chunk: Uint8Array, at: number): CompactedBatch {
+  const records = header.recordCountAt(chunk, at)
+  return {
+    base: header.baseOffsetAt(chunk, at),
+    last: header.lastOffsetAt(chunk, at),
+    epoch: header.leaderEpochAt(chunk, at),
+    bytes: chunk.subarray(at, at + header.batchBytesAt(chunk, at)),
+    ...{ records, kept: records, tombstonesRemovedBelow: asOffset(0) },
+    ...{ deleteHorizonMs: NO_HORIZON, saysMore: false },
   }
 }
 
@@ -291,9 +353,6 @@ function expiryOf(
   return deleteHorizons ? -Infinity : now - deleteRetentionMs
 }
 
-const isLeftAlone = (bytes: Uint8Array, at: number): boolean =>
-  header.isControlAt(bytes, at) || header.isTransactionalAt(bytes, at)
-
 /** Whether the batch is one of the last of its producer, as far as is known. */
 function keepsSequence(bytes: Uint8Array, at: number, newest: NewestOffsets): boolean {
   const producerId = header.producerIdAt(bytes, at)
@@ -305,11 +364,12 @@ function keepsSequence(bytes: Uint8Array, at: number, newest: NewestOffsets): bo
 async function* batchesOf(
   log: CompactableLog,
   range: { readonly from: Offset; readonly end: Offset },
-  pause: CompactionOptions['pause'],
+  { pause, cleaner }: Pass,
 ): AsyncGenerator<{ readonly chunk: Uint8Array; readonly at: number }> {
   for (let { from } = range; from < range.end;) {
     const read = await log.read({ from, below: range.end, maxBytes: READ_BYTES })
     if (read.bytes === 0) throw new StoreError('offset-out-of-range', `nothing at offset ${from}`)
+    await cleaner.prepare(from, read)
     for (const chunk of read.chunks) {
       for (const at of header.batchesIn(chunk)) yield { chunk, at }
     }

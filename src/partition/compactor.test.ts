@@ -54,7 +54,14 @@ async function rig(): Promise<Rig> {
     clock,
     log: { ...logger, child: () => ({ ...logger, child: () => assert.fail() }) },
   }
-  const compactor = new Compactor(replica, env, () => level.inForce)
+  const compactor = new Compactor(replica, env, () => level.inForce, {
+    get cleanableEnd() {
+      return replica.highWatermark
+    },
+    abortedIn: () => [],
+    isRemembered: () => false,
+    onCompacted: nothing,
+  })
   const run = (changed: Partial<typeof CONFIG> = {}) =>
     machine.do(compactor.run({ ...CONFIG, ...changed }, () => Promise.resolve()))
   return { machine, log, replica, compactor, clock, level, run }

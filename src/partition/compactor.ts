@@ -9,9 +9,18 @@ import type { Env } from '../env/env.ts'
 import type { ReplicatedLog } from '../replicated/replicated-log.ts'
 import type { SegmentInfo } from '../storage/store.ts'
 import { compactOnce, type CompactableLog, type CompactionResult } from './compaction.ts'
+import type { CompactedTransactions } from './transactions/cleaner.ts'
 
 /** What a compactor must know of a replica. */
 type Replica = CompactableLog & Pick<ReplicatedLog, 'highWatermark' | 'tombstonesKeptFrom'>
+
+/** What it must know of the replica's transactions. */
+export interface CompactorTransactions extends CompactedTransactions {
+  /** Compaction stops here, at the last stable offset or below. Undefined: that is not known yet. */
+  readonly cleanableEnd: Offset | undefined
+  /** No abort marker is left below `end` but those at the offsets `abortsKept`. */
+  onCompacted(end: Offset, abortsKept: readonly Offset[]): void
+}
 
 /** How soon it is looked again whether tombstones that another replica needs may go. */
 const KEPT_LOOK_MS = 10 * 60_000
@@ -20,6 +29,7 @@ export class Compactor {
   readonly #log: Replica
   readonly #env: Pick<Env, 'clock' | 'log'>
   readonly #formatLevel: () => number
+  readonly #transactions: CompactorTransactions
   /** Sealed segments below it were compacted by this process. */
   #cleanedTo = asOffset(0)
   /** Memory did not suffice for all keys: the next run looks at those from here on. */
@@ -30,7 +40,13 @@ export class Compactor {
   #resets = 0
 
   /** `formatLevel`: of what may be written to the log's directory. */
-  constructor(log: Replica, env: Pick<Env, 'clock' | 'log'>, formatLevel: () => number) {
+  constructor(
+    log: Replica,
+    env: Pick<Env, 'clock' | 'log'>,
+    formatLevel: () => number,
+    transactions: CompactorTransactions,
+  ) {
+    this.#transactions = transactions
     this.#log = log
     this.#env = env
     this.#formatLevel = formatLevel
@@ -63,7 +79,10 @@ export class Compactor {
     const log = this.#log
     const now = this.#env.clock.nowMs()
     const segments = log.segments()
-    const upTo = this.#upTo(segments, now, config['min.compaction.lag.ms'])
+    const { cleanableEnd } = this.#transactions
+    if (cleanableEnd === undefined) return undefined
+    const youngFrom = this.#youngFrom(segments, now, config['min.compaction.lag.ms'])
+    const upTo = asOffset(Math.min(cleanableEnd, youngFrom))
     const dueSince = now - config['max.compaction.lag.ms']
     const ratioMin = config['min.cleanable.dirty.ratio']
     const isDue = now > this.#deleteHorizonMs || this.#isDue(segments, upTo, ratioMin, dueSince)
@@ -77,12 +96,14 @@ export class Compactor {
       segmentBytes: config['segment.bytes'],
       ...(this.#resumeFrom === undefined ? {} : { dirtyFrom: this.#resumeFrom }),
       tombstonesUpTo: this.#tombstonesUpTo(),
+      transactions: this.#transactions,
       pause,
       isCurrent: () => this.#resets === resets && isWanted(),
     })
     if (this.#resets !== resets) return result
     if (result.kind === 'compacted') {
-      const { cleanedTo, sealedTo, deleteHorizonMs = Infinity, ...totals } = result
+      const { cleanedTo, sealedTo, deleteHorizonMs = Infinity, abortsKept = [], ...totals } = result
+      this.#transactions.onCompacted(cleanedTo, abortsKept)
       // Those that are due already are kept for another replica.
       this.#deleteHorizonMs = deleteHorizonMs >= now ? deleteHorizonMs : now + KEPT_LOOK_MS
       this.#resumeFrom = cleanedTo < sealedTo ? cleanedTo : undefined
@@ -100,15 +121,12 @@ export class Compactor {
     return localStart > logStart ? asOffset(0) : tombstonesKeptFrom
   }
 
-  /** Committed, and no segment that holds something younger (Kafka's `cleanableOffsets`). */
-  #upTo(segments: readonly SegmentInfo[], now: number, lagMsMin: number): Offset {
-    const { highWatermark } = this.#log
+  /** Where the first segment begins that holds something younger (Kafka's `cleanableOffsets`). */
+  #youngFrom(segments: readonly SegmentInfo[], now: number, lagMsMin: number): number {
     // Timestamps may lie ahead of the clock.
-    if (lagMsMin === 0) return highWatermark
+    if (lagMsMin === 0) return Infinity
     const young = segments.find(({ maxTimestampMs }) => maxTimestampMs > now - lagMsMin)
-    return young !== undefined && young.baseOffset < highWatermark
-      ? young.baseOffset
-      : highWatermark
+    return young?.baseOffset ?? Infinity
   }
 
   #isDue(

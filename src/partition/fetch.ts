@@ -1,14 +1,17 @@
-// Reading a partition for a consumer: whole batches below the high watermark, never above it (law R9).
+// Reading a partition for a consumer: whole batches below the high watermark, never above it (law R9). A `read_committed`
+// consumer reads below the last stable offset, and is told which of the batches were aborted.
 
 import type { LeaderEpoch, Offset } from '../base/brand.ts'
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { OlderRecords } from '../replicated/older-records.ts'
+import type { AbortedRange, OlderRecords } from '../replicated/older-records.ts'
 import type { ReplicatedLog } from '../replicated/replicated-log.ts'
 import type { ReadRequest, StoredBytes } from '../storage/store.ts'
 import { barrierErrorCode, storeErrorCode } from './errors.ts'
 import { checkLeader } from './leader-check.ts'
 import { findRecordAhead, fromFirstRecord } from './records-ahead.ts'
+import { abortedAmong } from './transactions/aborted-set.ts'
+import type { StableRecords } from './transactions/stable-records.ts'
 import { isElsewhere, readOlder, readAnywhere } from './whole-log.ts'
 
 export interface FetchBounds {
@@ -23,17 +26,26 @@ export interface FetchRequest extends FetchBounds {
   readonly currentLeaderEpoch: number
   /** -1 where the client names none (before v12). */
   readonly lastFetchedEpoch: number
+  /** Default: `read_uncommitted`. */
+  readonly readCommitted?: boolean
+}
+
+interface BoundedRequest extends FetchRequest {
+  /** Of a `read_committed` fetch: the last stable offset, fixed before the read. */
+  readonly stableEnd?: Offset
 }
 
 export interface FetchAnswer {
   readonly error: ErrorCode
   /** -1 with an error. */
   readonly highWatermark: Offset
-  /** Nothing is transactional yet, so this is the high watermark. */
+  /** -1 with an error, and while the partition loads its transactions. */
   readonly lastStableOffset: Offset
   readonly logStart: Offset
   /** No chunks where there is nothing to read. */
   readonly records: StoredBytes | undefined
+  /** For `read_committed`: the aborted transactions that have a batch among the records, by first offset. */
+  readonly aborted?: readonly AbortedRange[]
   /**
    * Reads what is not on this disk any more; it may take long, and never rejects. The answer has no records then, though there are some: a
    * client that is given it asks for the same again.
@@ -62,6 +74,7 @@ const NONE_OFFSET = asOffset(-1)
 export interface ReadableRecords {
   readonly log: ReadableLog
   readonly older: OlderRecords | undefined
+  readonly stable: Pick<StableRecords, 'lastStableOffset' | 'hasFailed' | 'load' | 'abortedIn'>
 }
 
 /** Answers without waiting when the bytes are in memory, when there are none, and mostly when it fails. */
@@ -83,16 +96,27 @@ function readWithin(
   const { log } = records
   const { fetchOffset, lastFetchedEpoch } = request
   if (lastFetchedEpoch >= 0) {
-    const split = divergence(log, asLeaderEpoch(lastFetchedEpoch), fetchOffset)
+    const split = divergence(records, asLeaderEpoch(lastFetchedEpoch), fetchOffset)
     if (split !== undefined) return split
   }
   // From the high watermark to the log end: nothing yet, the client waits.
   if (fetchOffset >= log.highWatermark) {
     // Before the own epoch start is committed the high watermark may be older than what clients have already read.
-    return answer(log, undefined)
+    return answer(records, undefined)
   }
-  if (request.maxBytes <= 0 && !request.minOneBatch) return answer(log, undefined)
-  return readBatches(records, request)
+  if (request.maxBytes <= 0 && !request.minOneBatch) return answer(records, undefined)
+  if (request.readCommitted !== true) return readBatches(records, request)
+  const stableEnd = records.stable.lastStableOffset
+  if (stableEnd === undefined) return whileLoading(records)
+  if (fetchOffset >= stableEnd) return answer(records, undefined)
+  return readBatches(records, { ...request, stableEnd })
+}
+
+/** The client waits as at the end of the log, and the partition's listeners are woken when the load is done. */
+function whileLoading(records: ReadableRecords): FetchAnswer {
+  const { hasFailed } = records.stable
+  void records.stable.load()
+  return hasFailed ? failed(ErrorCode.KAFKA_STORAGE_ERROR) : answer(records, undefined)
 }
 
 /** The client has been further than this log goes, by offset or by epoch. */
@@ -115,7 +139,7 @@ async function beyond(records: ReadableRecords, request: FetchRequest): Promise<
 
 function readBatches(
   records: ReadableRecords,
-  request: FetchRequest,
+  request: BoundedRequest,
 ): FetchAnswer | Promise<FetchAnswer> {
   const { log } = records
   const fail = (error: unknown): FetchAnswer => unreadable(records, request, error)
@@ -128,38 +152,38 @@ function readBatches(
   }
 }
 
-const readOf = (log: ReadableLog, { fetchOffset, maxBytes }: FetchRequest): ReadRequest => ({
-  from: fetchOffset,
-  below: log.highWatermark,
-  maxBytes,
+const endOf = ({ highWatermark }: ReadableLog, { stableEnd }: BoundedRequest): Offset =>
+  stableEnd !== undefined && stableEnd < highWatermark ? stableEnd : highWatermark
+
+const readOf = (log: ReadableLog, request: BoundedRequest): ReadRequest => ({
+  from: request.fetchOffset,
+  below: endOf(log, request),
+  maxBytes: request.maxBytes,
 })
 
 /** The disk does not have it, or can't read it. */
-function unreadable(
-  { log, older }: ReadableRecords,
-  asked: FetchRequest,
-  error: unknown,
-): FetchAnswer {
+function unreadable(records: ReadableRecords, asked: BoundedRequest, error: unknown): FetchAnswer {
+  const { log, older } = records
   if (!isElsewhere(error) || older === undefined) return failed(readError(log, asked, error))
   const readElsewhere = async (bounds: FetchBounds): Promise<FetchAnswer> => {
     const request = { ...asked, ...bounds }
     try {
       const stored = await readOlder({ log, older }, readOf(log, request))
-      return await answerWith({ log, older }, request, stored)
+      return await answerWith(records, request, stored)
     } catch (failure) {
       return failed(readError(log, request, failure))
     }
   }
-  return { ...answer(log, undefined), readElsewhere }
+  return { ...answer(records, undefined), readElsewhere }
 }
 
 function answerWith(
   records: ReadableRecords,
-  request: FetchRequest,
+  request: BoundedRequest,
   stored: StoredBytes,
 ): FetchAnswer | Promise<FetchAnswer> {
   const wanted = fromFirstRecord(stored, request.fetchOffset)
-  if (wanted !== undefined) return answer(records.log, withinBounds(wanted, request))
+  if (wanted !== undefined) return deliver(records, request, wanted)
   const { next } = stored
   stored.release?.()
   return readAhead(records, request, next)
@@ -168,18 +192,45 @@ function answerWith(
 /** Nothing is left of what the client asked for: it is given what comes next. */
 async function readAhead(
   records: ReadableRecords,
-  request: FetchRequest,
+  request: BoundedRequest,
   from: Offset,
 ): Promise<FetchAnswer> {
   const { log } = records
   try {
-    const next = await findRecordAhead(records, from)
+    const next = await findRecordAhead(records, from, () => endOf(log, request))
     // Nothing up to here: the client waits, as at the end of the log.
-    if (next >= log.highWatermark) return answer(log, { chunks: [], bytes: 0, next })
-    const stored = await readAnywhere(records, { ...readOf(log, request), from: next })
-    return answer(log, withinBounds(stored, request))
+    if (next >= endOf(log, request)) {
+      return answer(records, { chunks: [], bytes: 0, next }, request.stableEnd)
+    }
+    const ahead = { ...request, fetchOffset: next }
+    return await deliver(records, ahead, await readAnywhere(records, readOf(log, ahead)))
   } catch (error) {
     return failed(readError(log, request, error))
+  }
+}
+
+/** Records go to a `read_committed` consumer only together with their aborted transactions. */
+function deliver(
+  records: ReadableRecords,
+  request: BoundedRequest,
+  read: StoredBytes,
+): FetchAnswer | Promise<FetchAnswer> {
+  const { stableEnd } = request
+  const stored = withinBounds(read, request)
+  if (stored === undefined || stableEnd === undefined) return answer(records, stored, stableEnd)
+  const withList = (aborted: readonly AbortedRange[]): FetchAnswer => ({
+    ...answer(records, stored, stableEnd),
+    aborted: abortedAmong(aborted, stored.chunks),
+  })
+  const fail = (error: unknown): FetchAnswer => {
+    stored.release?.()
+    return failed(readError(records.log, request, error))
+  }
+  try {
+    const aborted = records.stable.abortedIn(request.fetchOffset, stored.next)
+    return aborted instanceof Promise ? aborted.then(withList, fail) : withList(aborted)
+  } catch (error) {
+    return fail(error)
   }
 }
 
@@ -205,21 +256,26 @@ function outOfRange(log: ReadableLog): ErrorCode {
 }
 
 function divergence(
-  log: ReadableLog,
+  records: ReadableRecords,
   lastFetchedEpoch: LeaderEpoch,
   fetchOffset: Offset,
 ): FetchAnswer | undefined {
+  const { log } = records
   const end = log.epochs.endOf(lastFetchedEpoch, log.logEnd.offset)
   if (end === undefined) return failed(outOfRange(log))
   if (end.epoch === lastFetchedEpoch && end.end >= fetchOffset) return undefined
-  return { ...answer(log, undefined), diverging: { epoch: end.epoch, endOffset: end.end } }
+  return { ...answer(records, undefined), diverging: { epoch: end.epoch, endOffset: end.end } }
 }
 
-function answer(log: ReadableLog, records: StoredBytes | undefined): FetchAnswer {
+function answer(
+  { log, stable }: ReadableRecords,
+  records: StoredBytes | undefined,
+  stableEnd = stable.lastStableOffset,
+): FetchAnswer {
   return {
     error: ErrorCode.NONE,
     highWatermark: log.highWatermark,
-    lastStableOffset: log.highWatermark,
+    lastStableOffset: stableEnd ?? NONE_OFFSET,
     logStart: log.logStart,
     records,
     diverging: undefined,

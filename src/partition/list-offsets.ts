@@ -1,5 +1,6 @@
 // ListOffsets for one partition: the special timestamps and the first record at or after a real one. Nothing above the high
-// watermark is ever named, and that there is nothing further is confirmed with a majority first (law R9).
+// watermark (for `read_committed`: the last stable offset) is ever named,
+// and that there is nothing further is confirmed with a majority first (law R9).
 
 import { asOffset, type LeaderEpoch, type Offset } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
@@ -9,6 +10,7 @@ import type { OlderRecords } from '../replicated/older-records.ts'
 import type { ReplicatedLog } from '../replicated/replicated-log.ts'
 import { barrierErrorCode, storeErrorCode } from './errors.ts'
 import { checkLeader } from './leader-check.ts'
+import type { StableRecords } from './transactions/stable-records.ts'
 import { readAnywhere, seekAnywhere } from './whole-log.ts'
 
 export const LATEST_TIMESTAMP = -1
@@ -27,6 +29,8 @@ export interface ListOffsetRequest {
   readonly timestampMs: number
   /** -1 where the client names none. */
   readonly currentLeaderEpoch: number
+  /** Default: `read_uncommitted`. */
+  readonly readCommitted?: boolean
 }
 
 export interface ListOffsetAnswer {
@@ -48,6 +52,7 @@ export interface SearchableRecords {
   readonly older: OlderRecords | undefined
   /** `remote.storage.enable` */
   readonly isTiered: boolean
+  readonly stable: Pick<StableRecords, 'lastStableOffset' | 'hasFailed' | 'load'>
 }
 
 export async function listOffset(
@@ -60,7 +65,7 @@ export async function listOffset(
   const { timestampMs } = request
   switch (timestampMs) {
     case LATEST_TIMESTAMP:
-      return latest(log, request)
+      return latest(records, request)
     case EARLIEST_TIMESTAMP:
       return found(log, log.logStart, -1)
     case EARLIEST_LOCAL_TIMESTAMP:
@@ -101,11 +106,30 @@ async function confirm(log: ReplicatedLog, request: ListOffsetRequest): Promise<
   return established ? ErrorCode.NONE : ErrorCode.OFFSET_NOT_AVAILABLE
 }
 
-async function latest(log: ReplicatedLog, request: ListOffsetRequest): Promise<ListOffsetAnswer> {
+/** Answers from what the client may read. For `read_committed`, that waits until the partition has loaded its transactions. */
+async function belowEnd(
+  { log, stable }: SearchableRecords,
+  request: ListOffsetRequest,
+  answer: (end: Offset) => ListOffsetAnswer | Promise<ListOffsetAnswer>,
+): Promise<ListOffsetAnswer> {
+  if (request.readCommitted !== true) return answer(log.highWatermark)
+  if (stable.lastStableOffset === undefined) await stable.load()
+  const refused = checkLeader(log.role, request.currentLeaderEpoch)
+  if (refused !== ErrorCode.NONE) return failed(refused)
+  const end = stable.lastStableOffset
+  if (end !== undefined) return answer(end)
+  return failed(stable.hasFailed ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.OFFSET_NOT_AVAILABLE)
+}
+
+async function latest(
+  records: SearchableRecords,
+  request: ListOffsetRequest,
+): Promise<ListOffsetAnswer> {
+  const { log } = records
   const error = await confirm(log, request)
   if (error !== ErrorCode.NONE) return failed(error)
-  const { role, highWatermark } = log
-  return { error, offset: highWatermark, timestampMs: -1, leaderEpoch: role.epoch }
+  const leaderEpoch = log.role.epoch
+  return belowEnd(records, request, (offset) => ({ error, offset, timestampMs: -1, leaderEpoch }))
 }
 
 async function largest(
@@ -115,10 +139,9 @@ async function largest(
   const { log } = records
   const error = await confirm(log, request)
   if (error !== ErrorCode.NONE) return failed(error)
-  return orStoreError(async () => {
-    const hit = await newestByTime(records)
-    return hit === undefined ? NO_SUCH_OFFSET : found(log, hit.offset, hit.timestampMs)
-  })
+  return orStoreError(() =>
+    belowEnd(records, request, async (end) => answerOf(log, await newestByTime(records, end))),
+  )
 }
 
 /** The first is the first, whoever leads; that there is none may be for want of what another leader has. */
@@ -127,15 +150,18 @@ async function byTimestamp(
   request: ListOffsetRequest,
 ): Promise<ListOffsetAnswer> {
   const { log } = records
+  const search = async (end: Offset): Promise<ListOffsetAnswer> =>
+    answerOf(log, await firstAtOrAfter(records, request.timestampMs, end))
   return orStoreError(async () => {
-    const { timestampMs } = request
-    const known = await firstAtOrAfter(records, timestampMs)
-    if (known !== undefined) return found(log, known.offset, known.timestampMs)
+    const known = await belowEnd(records, request, search)
+    if (known !== NO_SUCH_OFFSET) return known
     const error = await confirm(log, request)
-    if (error !== ErrorCode.NONE) return failed(error)
-    const hit = await firstAtOrAfter(records, timestampMs)
-    return hit === undefined ? NO_SUCH_OFFSET : found(log, hit.offset, hit.timestampMs)
+    return error === ErrorCode.NONE ? belowEnd(records, request, search) : failed(error)
   })
+}
+
+function answerOf(log: ReplicatedLog, hit: Hit | undefined): ListOffsetAnswer {
+  return hit === undefined ? NO_SUCH_OFFSET : found(log, hit.offset, hit.timestampMs)
 }
 
 async function orStoreError(answer: () => Promise<ListOffsetAnswer>): Promise<ListOffsetAnswer> {
@@ -155,9 +181,12 @@ interface Hit {
 async function firstAtOrAfter(
   records: SearchableRecords,
   timestampMs: number,
+  end: Offset,
 ): Promise<Hit | undefined> {
   const { log } = records
-  const below = log.highWatermark
+  // The log may have been installed anew during a search.
+  const below = asOffset(Math.min(end, log.highWatermark))
+  if (below <= log.logStart) return undefined
   let from = await seekAnywhere(records, timestampMs, below)
   // Usually the first batch has it. It has not when what remains of it starts at a log start inside the batch.
   while (from !== undefined && from < below) {
@@ -190,7 +219,7 @@ function firstIn(bytes: Uint8Array, timestampMs: number, logStart: Offset): Hit 
  * the high watermark, below the log start (where Kafka would name that one, which nobody can read any more) or truncated. So it is
  * looked for, from there down in growing steps and then between the last two: a few look-ups, however large the log is.
  */
-async function newestByTime(records: SearchableRecords): Promise<Hit | undefined> {
+async function newestByTime(records: SearchableRecords, end: Offset): Promise<Hit | undefined> {
   const { log, older } = records
   const olderMs = log.localStart > log.logStart ? ((await older?.maxTimestampMs()) ?? -1) : -1
   // No record has this timestamp or a later one.
@@ -200,12 +229,12 @@ async function newestByTime(records: SearchableRecords): Promise<Hit | undefined
   for (let step = 1; best === undefined; step *= 2) {
     if (none <= 0) return undefined
     const timestampMs = Math.max(0, none - step)
-    best = await firstAtOrAfter(records, timestampMs)
+    best = await firstAtOrAfter(records, timestampMs, end)
     if (best === undefined) none = timestampMs
   }
   while (best.timestampMs + 1 < none) {
     const timestampMs = Math.floor((best.timestampMs + 1 + none) / 2)
-    const hit = await firstAtOrAfter(records, timestampMs)
+    const hit = await firstAtOrAfter(records, timestampMs, end)
     if (hit === undefined) none = timestampMs
     else best = hit
   }

@@ -108,6 +108,13 @@ export class MissingBatches {
       this.#byProducer.delete(producerId)
   }
 
+  forgetUpToEpoch(producerId: number, producerEpoch: number): void {
+    const missing = this.#byProducer.get(producerId)
+    if (missing !== undefined && missing.producerEpoch <= producerEpoch) {
+      this.#byProducer.delete(producerId)
+    }
+  }
+
   /** What must come before the batch at `at`. With an error, it is awaited at any moment. */
   before(
     bytes: Uint8Array,

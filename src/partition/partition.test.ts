@@ -65,7 +65,7 @@ test('a full disk, too few replicas, and bad batches are refused with their own 
   assert.equal(refusal(partition, damaged, { acks: 1 }), ErrorCode.CORRUPT_MESSAGE)
   assert.equal(refusal(partition, null, { acks: 1 }), ErrorCode.INVALID_RECORD)
   const transactional = batchOf(['a'], { ...producer(0), transactional: true })
-  assert.equal(refusal(partition, transactional, { acks: 1 }), ErrorCode.INVALID_TXN_STATE)
+  assert.equal(refusal(partition, transactional, { acks: 1 }), ErrorCode.NOT_ENOUGH_REPLICAS)
 })
 
 test('min.insync.replicas asks for no more replicas than there are', async () => {

@@ -1,4 +1,4 @@
-// One partition as clients see it, over its replicated log: appends with producer state, reads below the high watermark,
+// One partition as clients see it, over its replicated log: appends with producer state and transactions, reads below the high watermark,
 // waiting readers, deletion. It owns no bytes and decides no leadership; both are the log's. Every answer that depends on
 // leadership is taken from the log's role at the moment of the answer.
 
@@ -9,7 +9,7 @@ import type { Env } from '../env/env.ts'
 import type { Limiter } from '../env/limiter.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { OlderRecords } from '../replicated/older-records.ts'
+import type { AbortedRange, OlderRecords } from '../replicated/older-records.ts'
 import type { ReplicatedLog, Role } from '../replicated/replicated-log.ts'
 import { appendRestored, type RestoredRecords } from './append-restored.ts'
 import { barrierErrorCode, commitErrorCode } from './errors.ts'
@@ -22,10 +22,14 @@ import { OldSegments } from './old-segments.ts'
 import { appendProduced, type ProduceRequest, type ProduceResult } from './produce.ts'
 import { ProducerTracker } from './producer-tracker.ts'
 import { isSameRetention } from './retention.ts'
+import { AbortedIndex } from './transactions/aborted-index.ts'
+import { PartitionTransactions } from './transactions/participant.ts'
+import { StableRecords } from './transactions/stable-records.ts'
+import { countUndelivered } from './transactions/undelivered.ts'
 
 /** Someone who waits for more to read here. */
 export interface ProgressListener {
-  /** The high watermark or the log start moved, leadership changed, or the partition closed. Must not throw. */
+  /** The high watermark, the last stable offset or the log start moved, leadership changed, or the partition closed. Must not throw. */
   onProgress(): void
 }
 
@@ -60,8 +64,11 @@ export class Partition {
   readonly older: OlderRecords | undefined
   config: TopicConfigs
   readonly producers: ProducerTracker
+  readonly transactions: PartitionTransactions
+  readonly stable: StableRecords
   readonly traffic: Traffic = { producedBytes: 0, producedRecords: 0, fetchedBytes: 0 }
   readonly #clock: Env['clock']
+  readonly #abortedIndex: AbortedIndex
   readonly #compactor: Compactor
   readonly #oldSegments: OldSegments
   readonly #listeners = new Bag<ProgressListener>()
@@ -77,24 +84,57 @@ export class Partition {
     this.config = options.config
     this.#clock = options.env.clock
     this.#oldSegments = new OldSegments(options.log, options.env.clock, options.older)
-    const name = { topic: options.topic, partition: options.index }
-    this.producers = new ProducerTracker({
-      log: options.log,
-      clock: options.env.clock,
-      logger: options.env.log.child(name),
-      rebuilds: options.rebuilds,
-      formatLevel: options.formatLevel,
+    const { log, older, rebuilds, formatLevel } = options
+    const { clock } = options.env
+    const logger = options.env.log.child({ topic: options.topic, partition: options.index })
+    const shared = { log, clock, logger, rebuilds, formatLevel }
+    const producers = new ProducerTracker({
+      ...shared,
+      onLoaded: () => {
+        void this.#abortedIndex.load()
+        this.#wake()
+      },
     })
-    const compactorEnv = { clock: options.env.clock, log: options.env.log.child(name) }
-    this.#compactor = new Compactor(options.log, compactorEnv, options.formatLevel)
-    this.#stopObserving = options.log.observe({
-      onReplicated: (batches) => this.producers.onAppended(batches),
+    const index = new AbortedIndex({ ...shared, producers, onLoaded: () => this.#wake() })
+    const stable = new StableRecords({ log, older, producers, index, formatLevel })
+    this.producers = producers
+    this.#abortedIndex = index
+    this.stable = stable
+    this.transactions = new PartitionTransactions({
+      ...{ ...shared, producers },
+      isRestoring: () => this.isRestoring,
+    })
+    this.#compactor = new Compactor(log, { clock, log: logger }, formatLevel, {
+      get cleanableEnd() {
+        const end = stable.lastStableOffset
+        // A follower may lack the marker of a transaction that the producer state knows to have ended.
+        return end === undefined ? end : asOffset(Math.min(end, index.firstOpenOffset ?? end))
+      },
+      abortedIn: (from, to) => stable.abortedIn(from, to),
+      isRemembered: (producerId, offset) =>
+        !producers.inStep || producers.state.remembers(producerId, offset),
+      onCompacted: (end, abortsKept) => index.onCompacted(end, abortsKept),
+    })
+    this.#stopObserving = this.#observe()
+    void index.load()
+  }
+
+  #observe(): () => void {
+    const onAppended = (batches: Uint8Array): void => {
+      this.#abortedIndex.onAppended(batches)
+      this.producers.onAppended(batches)
+    }
+    return this.log.observe({
+      onAppended,
+      onReplicated: onAppended,
       onTruncated: (to) => {
         this.producers.onTruncated(to)
+        this.#abortedIndex.onTruncated(to)
         this.#compactor.onTruncated(to.offset)
       },
       onCommitted: () => {
         this.producers.onCommitted()
+        this.#abortedIndex.onCommitted()
         this.#wake()
       },
       beforeLogStart: (offset) => this.producers.beforeLogStart(offset),
@@ -108,6 +148,22 @@ export class Partition {
       allowsRelease: () => !this.isCompacted,
       onClosed: () => this.close(),
     })
+  }
+
+  /** As `StableRecords.lastStableOffset`. Listeners are woken when it becomes known. */
+  get lastStableOffset(): Offset | undefined {
+    return this.stable.lastStableOffset
+  }
+
+  /** As `StableRecords.abortedIn`. */
+  abortedIn(from: Offset, to: Offset): readonly AbortedRange[] | Promise<readonly AbortedRange[]> {
+    return this.stable.abortedIn(from, to)
+  }
+
+  /** How many of these offsets are markers or aborted records, at least: a consumer's lag leaves them out. */
+  countUndelivered(from: Offset, to: Offset): Promise<number> {
+    const { log, stable, producers } = this
+    return countUndelivered({ log, stable, ledger: producers.state.ledger }, from, to)
   }
 
   get role(): Role {
@@ -256,7 +312,14 @@ export class Partition {
   /** Compacts this replica's sealed segments, where the topic is compacted and enough of them is new. */
   async compact(pause: () => Promise<void>): Promise<CompactionResult | undefined> {
     if (this.#closed || !this.isCompacted || this.isRestoring) return undefined
+    if (this.lastStableOffset === undefined) await this.stable.load()
     return this.#compactor.run(this.config, pause, () => this.isCompacted)
+  }
+
+  /** To be called now and then, so that a restart has little to replay even after a kill. */
+  checkpoint(): void {
+    this.producers.saveWhereResting()
+    this.#abortedIndex.maintain()
   }
 
   /** Wakes `listener` on every progress until it is removed. */
@@ -272,6 +335,7 @@ export class Partition {
   close(): void {
     if (this.#closed) return
     this.#closed = true
+    this.#abortedIndex.close()
     this.producers.close()
     this.#stopObserving()
     // While its node stops, the log outlives it for a moment. Nobody keeps then what is known of producers (law R10).

@@ -1,4 +1,4 @@
-// A client's batch on its way into the log: leadership, min.insync.replicas, validation, sequence, append. All of it is
+// A client's batch on its way into the log: leadership, min.insync.replicas, validation, transaction, sequence, append. All of it is
 // synchronous, so that pipelined requests keep their order; only the commit is waited for.
 
 import { isRestoring, minInSyncOf, type TopicConfigs } from '../base/config/topic-configs.ts'
@@ -18,10 +18,17 @@ import { validatedOrRepaired } from '../records/repair.ts'
 import type { RecordError, ValidBatch } from '../records/validate.ts'
 import { unreachable } from '../base/assert.ts'
 import type { CommitOutcome, ReplicatedLog } from '../replicated/replicated-log.ts'
+import type { VerifiedJoin } from '../replicated/transactional-appends.ts'
 import { rejectionErrorCode } from './errors.ts'
 import type { Traffic } from './partition.ts'
 import { endOfBatch } from './producer-state.ts'
 import type { ProducerTracker } from './producer-tracker.ts'
+import type { PartitionTransactions } from './transactions/participant.ts'
+
+/** What the coordinator answered for a batch that begins a transaction in this partition. */
+export type ProduceJoin =
+  | ({ readonly kind: 'joined' } & VerifiedJoin)
+  | { readonly kind: 'refused'; readonly error: ErrorCode; readonly message: string | null }
 
 export interface ProduceRequest {
   /** Taken over: base offset and leader epoch are stamped into it. Null or empty is refused. */
@@ -34,12 +41,17 @@ export interface ProduceRequest {
   readonly zstdAllowed: boolean
   /** The cluster's feature level allows timestamps beyond ±2^53. */
   readonly wideTimestampsAllowed?: boolean
+  /** Undefined: the coordinator was not asked. */
+  readonly join?: ProduceJoin | undefined
+  /** A transactional producer raises its epoch with every transaction (transaction version 2). */
+  readonly hasEpochPerTransaction?: boolean
 }
 
 export interface ProduceTarget {
   readonly log: ReplicatedLog
   readonly config: TopicConfigs
   readonly producers: ProducerTracker
+  readonly transactions: PartitionTransactions
   readonly traffic: Pick<Traffic, 'producedBytes' | 'producedRecords'>
 }
 
@@ -142,7 +154,7 @@ function decide(target: ProduceTarget, request: ProduceRequest, nowMs: number): 
   if (tooLarge !== undefined) return tooLarge
   const voters = request.acks === -1 ? votersBeyondMajority(target) : undefined
   const batch = { records: stored, valid, voters }
-  return checkProducer(target, batch) ?? append(target, batch, nowMs)
+  return checkProducer(target, batch, request) ?? append(target, batch, nowMs)
 }
 
 /** As the topic wants it compressed (`compression.type`). */
@@ -191,17 +203,18 @@ function votersBeyondMajority({ log, config }: ProduceTarget): number | undefine
 function checkProducer(
   target: ProduceTarget,
   { records, voters }: NewBatch,
+  { join, hasEpochPerTransaction = false }: ProduceRequest,
 ): ProduceResult | undefined {
   const { producers } = target
-  if (isTransactionalAt(records, 0)) {
-    return refused(ErrorCode.INVALID_TXN_STATE, 'transactions are not available yet')
-  }
   if (producerIdAt(records, 0) < 0) return undefined
   // The client refreshes its metadata and comes again.
   if (!producers.inStep) {
     return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'producer state is still being loaded')
   }
-  const check = producers.judge.check(records)
+  const outside = checkTransaction(target, records, join)
+  if (outside !== undefined) return outside
+  const startsAtZero = hasEpochPerTransaction && isTransactionalAt(records, 0)
+  const check = producers.judge.check(records, startsAtZero)
   switch (check.kind) {
     case 'next':
       return undefined
@@ -233,6 +246,22 @@ function checkProducer(
   }
 }
 
+/** Undefined unless the batch is outside the transaction that its producer has, or must have. */
+function checkTransaction(
+  { producers, transactions }: ProduceTarget,
+  records: Uint8Array,
+  join: ProduceJoin | undefined,
+): ProduceRefused | undefined {
+  if (isTransactionalAt(records, 0)) {
+    const refusal = join?.kind === 'refused' ? join : transactions.admit(records, join)
+    return refusal === undefined ? undefined : refused(refusal.error, refusal.message)
+  }
+  const producerId = producerIdAt(records, 0)
+  if (producers.state.ledger.openOf(producerId) === undefined) return undefined
+  const message = `producer ${producerId} has an open transaction, so its batches must be transactional`
+  return refused(ErrorCode.INVALID_TXN_STATE, message)
+}
+
 function append(
   target: ProduceTarget,
   { records, valid, voters }: NewBatch,
@@ -247,7 +276,6 @@ function append(
   }
   const result = target.log.append(records)
   if (result.kind === 'rejected') return refused(rejectionErrorCode(result.reason))
-  target.producers.onAppended(records)
   target.traffic.producedBytes += records.length
   target.traffic.producedRecords += valid.recordCount
   return {

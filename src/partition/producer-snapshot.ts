@@ -1,9 +1,12 @@
 // Producer state as bytes, kept beside the log so that a restart replays only what came after. A cache: bytes that don't
 // check are given up, and the state is rebuilt from the log.
 //
-//   int8 version (1 or 2) · int32 count · count × (int64 producer id · int16 epoch · int64 last seen ms · int8 batches ·
+//   int8 version (1 to 3) · int32 count · count × (int64 producer id · int16 epoch · int64 last seen ms · int8 batches ·
 //   batches × (int32 first sequence · int32 last sequence · int64 base offset · int64 last offset · int32 leader epoch ·
-//   from version 2 on: int64 log append time in ms, -1 without LogAppendTime)) · uint32 CRC-32C of all before it
+//   from version 2 on: int64 log append time in ms, -1 without LogAppendTime)) · in version 3: transactions · uint32 CRC-32C of all
+//   before it
+//
+// Version 3 is written only for a log that has had a transaction (`Level.TRANSACTIONS`); `transactions/snapshot-section.ts` has that part.
 
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import { Level } from '../base/format-level.ts'
@@ -17,12 +20,15 @@ import {
   putInt32,
   putInt64,
 } from '../records/batch-header.ts'
+import { TRANSACTIONAL_SNAPSHOT_VERSION } from '../replication/transaction-level.ts'
 import {
   BATCHES_PER_PRODUCER,
   type ProducedBatch,
   type ProducerEntry,
   type ProducerState,
 } from './producer-state.ts'
+import type { LedgerImage } from './transactions/ledger.ts'
+import { decodeTransactions, encodeTransactions } from './transactions/snapshot-section.ts'
 
 const VERSION_WITHOUT_TIMES = 1
 const VERSION = 2
@@ -32,12 +38,20 @@ const BATCH_BYTES_WITHOUT_TIMES = 28
 const BATCH_BYTES = 36
 const CRC_BYTES = 4
 
+export interface ProducerImage {
+  readonly entries: ProducerEntry[]
+  /** Undefined: the log never had a transaction. */
+  readonly ledger: LedgerImage | undefined
+}
+
 /** `level`: of formats that may be written. */
 export function encodeProducerSnapshot(state: ProducerState, level: number): Uint8Array {
-  const timed = level >= Level.PRODUCERS_APPEND_TIMES
+  const isTransactional = !state.ledger.isUnused
+  const timed = isTransactional || level >= Level.PRODUCERS_APPEND_TIMES
   const batchBytes = timed ? BATCH_BYTES : BATCH_BYTES_WITHOUT_TIMES
   const entries = [...state.toSave()]
-  let bytes = HEAD_BYTES + CRC_BYTES
+  const section = isTransactional ? encodeTransactions(entries, state.ledger.image()) : undefined
+  let bytes = HEAD_BYTES + (section?.length ?? 0) + CRC_BYTES
   for (const entry of entries) bytes += ENTRY_BYTES + entry.batches.length * batchBytes
   const out = new Uint8Array(bytes)
   out[0] = timed ? VERSION : VERSION_WITHOUT_TIMES
@@ -59,18 +73,27 @@ export function encodeProducerSnapshot(state: ProducerState, level: number): Uin
       at += batchBytes
     }
   }
+  if (section !== undefined) {
+    out[0] = TRANSACTIONAL_SNAPSHOT_VERSION
+    out.set(section, at)
+    at += section.length
+  }
   putInt32(out, at, crc32c(out.subarray(0, at)))
   return out
 }
 
-/** Undefined when the bytes are damaged or of a version that this program does not know. */
+/** The producers alone. */
 export function decodeProducerSnapshot(bytes: Uint8Array): ProducerEntry[] | undefined {
+  return decodeProducerImage(bytes)?.entries
+}
+
+/** Undefined when the bytes are damaged or of a version that this program does not know. */
+export function decodeProducerImage(bytes: Uint8Array): ProducerImage | undefined {
   const end = bytes.length - CRC_BYTES
-  const version = bytes[0]
-  if (end < HEAD_BYTES || (version !== VERSION && version !== VERSION_WITHOUT_TIMES)) {
-    return undefined
-  }
-  const timed = version === VERSION
+  const version = bytes[0] ?? 0
+  const isKnown = version >= VERSION_WITHOUT_TIMES && version <= TRANSACTIONAL_SNAPSHOT_VERSION
+  if (end < HEAD_BYTES || !isKnown) return undefined
+  const timed = version >= VERSION
   const batchBytes = timed ? BATCH_BYTES : BATCH_BYTES_WITHOUT_TIMES
   if (int32At(bytes, end) >>> 0 !== crc32c(bytes.subarray(0, end))) return undefined
   const count = int32At(bytes, 1)
@@ -95,7 +118,11 @@ export function decodeProducerSnapshot(bytes: Uint8Array): ProducerEntry[] | und
     })
     at = next
   }
-  return at === end ? entries : undefined
+  if (version < TRANSACTIONAL_SNAPSHOT_VERSION) {
+    return at === end ? { entries, ledger: undefined } : undefined
+  }
+  const ledger = decodeTransactions(bytes.subarray(at, end), entries)
+  return ledger === undefined ? undefined : { entries, ledger }
 }
 
 function decodeBatch(bytes: Uint8Array, at: number): ProducedBatch {

@@ -1,5 +1,6 @@
 // What a partition remembers of its idempotent producers (KIP-98), so that a retry of a batch that is already in the log is
-// recognised and a lost batch is noticed. Pure: the partition feeds it the batches as the log takes them (law R9) and asks
+// recognised and a lost batch is noticed, and of their transactions. Pure:
+// the partition feeds it the batches as the log takes them (law R9) and asks
 // it before an append. Rules from Kafka's `ProducerAppendInfo` and `ProducerStateManager`.
 
 import { assert } from '../base/assert.ts'
@@ -10,14 +11,19 @@ import {
   baseSequenceAt,
   isControlAt,
   isLogAppendTimeAt,
+  isTransactionalAt,
   lastOffsetDeltaAt,
   lastSequenceAt,
   leaderEpochAt,
   maxTimestampAt,
+  nextOffsetAt,
   producerEpochAt,
   producerIdAt,
+  recordCountAt,
   sequencePlus,
 } from '../records/batch-header.ts'
+import { markerAt } from '../records/markers.ts'
+import { emptyLedger, TransactionLedger } from './transactions/ledger.ts'
 
 /** Kafka's `ProducerStateEntry.NUM_BATCHES_TO_RETAIN`: as many as a client may have in flight. */
 export const BATCHES_PER_PRODUCER = 5
@@ -44,6 +50,15 @@ export interface ProducerEntry {
   batches: ProducedBatch[]
   /** Milliseconds since 1970, on this node, when the last batch arrived here; what expiry goes by. */
   lastSeenMs: number
+  /** Its last transaction marker. */
+  marker?: ProducerMarker
+}
+
+export interface ProducerMarker {
+  readonly offset: Offset
+  readonly coordinatorEpoch: number
+  /** Only markers of this epoch were seen, so the producer may have sent batches that are forgotten. */
+  readonly isSequenceUnknown: boolean
 }
 
 export type SequenceCheck =
@@ -66,6 +81,7 @@ export function endOfBatch(batch: ProducedBatch): Position {
 }
 
 export class ProducerState {
+  readonly ledger = new TransactionLedger()
   readonly #entries = new Map<number, ProducerEntry>()
   /**
    * How many records were seen, without a gap, right before the remembered batches of a producer. Java's client may send some of them
@@ -87,7 +103,7 @@ export class ProducerState {
 
   /** Nothing is known that a snapshot would keep. */
   get isEmpty(): boolean {
-    return this.#entries.size === 0 && this.#expired.size === 0
+    return this.#entries.size === 0 && this.#expired.size === 0 && this.ledger.isUnused
   }
 
   /** For a snapshot. Those that expired are in it: a restart would take their next batch for one that follows others. */
@@ -102,31 +118,47 @@ export class ProducerState {
     return this.#entries.get(producerId)
   }
 
-  /** Judges the batch at `at`, which must carry a producer id, before it is appended. */
-  check(bytes: Uint8Array, at: number): SequenceCheck {
+  /** Whether it is known at which sequence the producer continues in this epoch. */
+  knowsSequence(producerId: number, producerEpoch: number): boolean {
+    const entry = this.#entries.get(producerId)
+    if (entry === undefined) return false
+    if (entry.batches.length > 0 || entry.producerEpoch !== producerEpoch) return true
+    return entry.marker?.isSequenceUnknown !== true
+  }
+
+  /** Whether the batch or marker at this offset is among the last of its producer. */
+  remembers(producerId: number, baseOffset: Offset): boolean {
+    const entry = this.#entries.get(producerId)
+    if (entry === undefined) return false
+    if (entry.marker?.offset === baseOffset) return true
+    return entry.batches.some((batch) => batch.baseOffset === baseOffset)
+  }
+
+  /**
+   * Judges the batch at `at`, which must carry a producer id, before it is appended. `startsAtZero`: every transaction of the producer
+   * has its own epoch (transaction version 2), so its first batch here has sequence 0.
+   */
+  check(bytes: Uint8Array, at: number, startsAtZero = false): SequenceCheck {
     const producerId = producerIdAt(bytes, at)
     assert(producerId >= 0, 'a sequence check needs a producer id')
     const entry = this.#entries.get(producerId)
-    // Without state (retention or DeleteRecords took it, or it expired) a producer may go on anywhere.
-    if (entry === undefined) return NEXT
     const epoch = producerEpochAt(bytes, at)
     const first = baseSequenceAt(bytes, at)
+    if (entry === undefined || !this.knowsSequence(producerId, epoch)) {
+      // Without state (retention or DeleteRecords took it, or it expired) a producer may go on anywhere.
+      return startsAtZero ? checkFirst(producerId, epoch, first) : NEXT
+    }
     if (epoch < entry.producerEpoch) {
       return {
         kind: 'stale-epoch',
         detail: `producer ${producerId} sent epoch ${epoch}, but its current epoch is ${entry.producerEpoch}`,
       }
     }
-    if (epoch > entry.producerEpoch) {
-      if (first === 0) return NEXT
-      return {
-        kind: 'out-of-order',
-        expected: 0,
-        detail: `producer ${producerId} starts epoch ${epoch} at sequence ${first} instead of 0`,
-      }
-    }
+    if (epoch > entry.producerEpoch) return checkFirst(producerId, epoch, first)
     const last = lastSequenceAt(bytes, at)
     for (const original of entry.batches) {
+      // kafkajs reuses sequences after a failed send: the next transaction's records would be acknowledged and dropped.
+      if (isBeforeMarker(entry, original)) continue
       if (original.firstSequence === first && original.lastSequence === last) {
         return { kind: 'duplicate', original }
       }
@@ -154,11 +186,17 @@ export class ProducerState {
     return back <= earlier && distance(first, last) < back
   }
 
-  /** Takes in the stamped batch at `at`, which the log has accepted. Batches without a producer id change nothing. */
+  /** Takes in the stamped batch at `at`, which the log has accepted. */
   observe(bytes: Uint8Array, at: number, nowMs: number): void {
     const producerId = producerIdAt(bytes, at)
+    const isTransactional = isTransactionalAt(bytes, at)
+    if (!isTransactional && recordCountAt(bytes, at) > 0) {
+      this.ledger.addRecords(nextOffsetAt(bytes, at))
+    }
     if (producerId < 0) return
     const producerEpoch = producerEpochAt(bytes, at)
+    const isControl = isControlAt(bytes, at)
+    const isSequenceUnknown = isControl && !this.knowsSequence(producerId, producerEpoch)
     let entry = this.#entries.get(producerId)
     if (entry === undefined) {
       entry = { producerId, producerEpoch, batches: [], lastSeenMs: nowMs }
@@ -169,27 +207,43 @@ export class ProducerState {
       this.#earlier.delete(producerId)
     }
     entry.lastSeenMs = nowMs
-    // A transaction marker carries its producer's epoch and no sequence.
-    if (isControlAt(bytes, at)) return
-    if (entry.batches.length === BATCHES_PER_PRODUCER) this.#forgetOldest(entry)
     const baseOffset = baseOffsetAt(bytes, at)
+    if (isControl) {
+      const marker = markerAt(bytes, at)
+      if (marker === undefined) return
+      const { coordinatorEpoch } = marker
+      entry.marker = { offset: baseOffset, coordinatorEpoch, isSequenceUnknown }
+      this.#earlier.delete(producerId)
+      this.ledger.addMarker(marker, baseOffset)
+      return
+    }
+    const lastOffset = asOffset(baseOffset + lastOffsetDeltaAt(bytes, at))
+    if (isTransactional) {
+      const firstOffset = baseOffset
+      this.ledger.addBatch({ producerId, producerEpoch, firstOffset, lastOffset, startedMs: nowMs })
+    }
+    const firstSequence = baseSequenceAt(bytes, at)
+    // The batches of a coordinator have no sequence.
+    if (firstSequence < 0) return
+    if (entry.batches.length === BATCHES_PER_PRODUCER) this.#forgetOldest(entry)
     const batch = {
-      firstSequence: baseSequenceAt(bytes, at),
+      firstSequence,
       lastSequence: lastSequenceAt(bytes, at),
       baseOffset,
-      lastOffset: asOffset(baseOffset + lastOffsetDeltaAt(bytes, at)),
+      lastOffset,
       leaderEpoch: leaderEpochAt(bytes, at),
     }
     const logAppendTimeMs = isLogAppendTimeAt(bytes, at) ? maxTimestampAt(bytes, at) : undefined
     entry.batches.push(logAppendTimeMs === undefined ? batch : { ...batch, logAppendTimeMs })
   }
 
-  #forgetOldest({ producerId, batches }: ProducerEntry): void {
+  #forgetOldest(entry: ProducerEntry): void {
+    const { producerId, batches } = entry
     const [oldest, next] = batches
     batches.shift()
     if (oldest === undefined || next === undefined) return
     const { firstSequence, lastSequence } = oldest
-    if (sequencePlus(lastSequence, 1) !== next.firstSequence) {
+    if (sequencePlus(lastSequence, 1) !== next.firstSequence || isBeforeMarker(entry, oldest)) {
       this.#earlier.delete(producerId)
       return
     }
@@ -201,10 +255,11 @@ export class ProducerState {
     this.#entries.set(entry.producerId, entry)
   }
 
-  /** Forgets producers last seen at or before `nowMs - expirationMs` (`producer.id.expiration.ms`). */
+  /** Forgets producers last seen at or before `nowMs - expirationMs` (`producer.id.expiration.ms`), unless they have a transaction open. */
   expire(nowMs: number, expirationMs: number): void {
     for (const [producerId, entry] of this.#entries) {
       if (nowMs - entry.lastSeenMs < expirationMs) continue
+      if (this.ledger.openOf(producerId) !== undefined) continue
       this.#entries.delete(producerId)
       this.#earlier.delete(producerId)
       this.#expired.delete(producerId)
@@ -227,7 +282,21 @@ export class ProducerState {
   clear(): void {
     this.#entries.clear()
     this.#earlier.clear()
+    this.ledger.restore(emptyLedger(asOffset(0)))
   }
+}
+
+function checkFirst(producerId: number, epoch: number, sequence: number): SequenceCheck {
+  if (sequence === 0) return NEXT
+  return {
+    kind: 'out-of-order',
+    expected: 0,
+    detail: `producer ${producerId} starts epoch ${epoch} at sequence ${sequence} instead of 0`,
+  }
+}
+
+function isBeforeMarker({ marker }: ProducerEntry, { baseOffset }: ProducedBatch): boolean {
+  return marker !== undefined && baseOffset < marker.offset
 }
 
 /** From one sequence on to another. */

@@ -254,12 +254,12 @@ test('a partition that rests gets a snapshot, one that is busy does not', async 
 })
 
 test('a log in which the coordinator of groups writes gets snapshots too, so that a restart reads little of it', async () => {
-  const { log, partition } = fixture()
+  const { log } = fixture()
   const latest = async () => (await log.snapshots.latest(log.logEnd.offset))?.at.offset
+  const batch = batchOf(['offset'])
   for (const count of [9_999, 1]) {
     assert.equal(await latest(), undefined)
-    log.append(batchOf(Array<string>(count).fill('offset')))
-    partition.producers.saveWhereResting()
+    for (let i = 0; i < count; i++) log.append(batch.slice())
   }
   assert.equal(await latest(), 10_000)
 })

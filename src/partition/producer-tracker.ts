@@ -1,6 +1,6 @@
 // Keeps a partition's producer state in step with its log: every batch the log takes is observed at once, whoever appended
 // it; a truncation or a restart rebuilds the state from the newest snapshot that the log still holds and the batch headers
-// after it. While it is not in step, the partition takes no batch that carries a producer id.
+// after it. While it is not loaded, the partition takes no batch that carries a producer id, and has no last stable offset.
 //
 // Invariant: once the log start has moved, a snapshot is there of a committed position at or above it, though it be empty: what
 // lay below is in no log any more. A replica that is installed gets the leader's (law R10), and its log may not be there yet.
@@ -13,6 +13,7 @@ import type { Clock, Logger } from '../env/env.ts'
 import type { Limiter } from '../env/limiter.ts'
 import { nextOffsetAt } from '../records/batch-header.ts'
 import type { ReplicatedLog } from '../replicated/replicated-log.ts'
+import { errorText, runLimited } from './background.ts'
 import { eachBatch } from './batches.ts'
 import { ProducerState } from './producer-state.ts'
 import { readOrSkip, SavedProducers } from './saved-producers.ts'
@@ -38,13 +39,14 @@ export class ProducerTracker {
   readonly #logger: Logger
   readonly #rebuilds: Limiter
   readonly #snapshots: SavedProducers
+  readonly #onLoaded: (() => void) | undefined
   /** What the monotonic clock lacked to the time of day when the tracker began: expiry must not go by a clock that jumps. */
   readonly #beganMs: number
-  /** The state covers the log up to here, exclusive. When in step, only what has no producer may follow. */
+  /** The state covers the log up to here, exclusive. */
   #next: Offset = asOffset(0)
-  #inStep = false
+  #isLoaded = false
   /** Since when, by the monotonic clock. */
-  #inStepSinceMs = 0
+  #loadedSinceMs = 0
   #closed = false
   /** A snapshot of what lies below is durable, and never truncated. */
   #keptTo: Offset = asOffset(0)
@@ -70,6 +72,8 @@ export class ProducerTracker {
     readonly rebuilds: Limiter
     /** Of the formats that may be in the log's directory. */
     readonly formatLevel: () => number
+    /** Called at the end of each rebuild, but never from within the constructor. */
+    readonly onLoaded?: () => void
   }) {
     this.#log = options.log
     this.#clock = options.clock
@@ -79,15 +83,27 @@ export class ProducerTracker {
     this.#beganMs = options.clock.nowMs() - options.clock.monotonicMs()
     this.judge = new SequenceJudge({
       ...{ log: options.log, state: this.state },
-      inStep: () => this.#inStep,
+      isLoaded: () => this.#isLoaded,
       nowMs: () => this.#nowMs(),
     })
     this.#startRebuild()
+    this.#onLoaded = options.onLoaded
   }
 
   /** Whether the state covers the whole log, so that sequences can be judged. */
   get inStep(): boolean {
-    return this.#inStep
+    return this.#isLoaded
+  }
+
+  /** The last rebuild could not read the log. */
+  get hasFailed(): boolean {
+    return this.#failedAtMs !== undefined
+  }
+
+  /** How long the oldest open transaction has been open; undefined if none is, or the state is not loaded. */
+  get oldestTransactionAgeMs(): number | undefined {
+    const oldest = this.#isLoaded ? this.state.ledger.oldestOpen : undefined
+    return oldest === undefined ? undefined : this.#nowMs() - oldest.startedMs
   }
 
   /** Resolves when no rebuild is under way. One that failed is tried again: what was damaged may be healed by now (law R5). */
@@ -102,7 +118,7 @@ export class ProducerTracker {
 
   onAppended(batches: Uint8Array): void {
     // A rebuild reads up to the log end, so what arrives meanwhile is found there.
-    if (!this.#inStep) return this.#lookAgain()
+    if (!this.#isLoaded) return this.#lookAgain()
     const nowMs = this.#nowMs()
     eachBatch(batches, (at) => {
       this.state.observe(batches, at, nowMs)
@@ -120,9 +136,9 @@ export class ProducerTracker {
   }
 
   onTruncated(to: Position): void {
-    // In step and nothing that was seen is gone: only an epoch start fell.
-    if (this.#inStep && this.#next <= to.offset && to.epoch !== NO_EPOCH) return
-    if (this.#inStep) this.judge.lost(to.offset)
+    // Loaded, and nothing that was seen is gone: only an epoch start fell.
+    if (this.#isLoaded && this.#next <= to.offset && to.epoch !== NO_EPOCH) return
+    if (this.#isLoaded) this.judge.lost(to.offset)
     this.#startRebuild()
   }
 
@@ -133,27 +149,16 @@ export class ProducerTracker {
   saveWhereResting(): void {
     // A log start may wait for a disk that had no room, and where nothing is appended nobody else wakes it.
     this.#wake()
-    this.#passOthers()
     const bytes = this.#bytesSinceSnapshot
     const resting = bytes === this.#bytesWhenChecked
     this.#bytesWhenChecked = bytes
-    if (this.#inStep && resting && bytes >= RESTING_SNAPSHOT_BYTES) this.#saveSnapshotLater()
-  }
-
-  /** A leader's log may have other writers, as the coordinator of groups: no batch of theirs has a producer, but a restart reads it. */
-  #passOthers(): void {
-    const { offset } = this.#log.logEnd
-    if (!this.#inStep || this.#next >= offset) return
-    // At most so many.
-    this.#batchesSinceSnapshot += offset - this.#next
-    this.#next = offset
-    if (this.#batchesSinceSnapshot >= SNAPSHOT_BATCHES) this.#saveSnapshotLater()
+    if (this.#isLoaded && resting && bytes >= RESTING_SNAPSHOT_BYTES) this.#saveSnapshotLater()
   }
 
   /** A snapshot tells when producers were seen by the clock of another process, which may have been wrong. */
   expire(expirationMs: number): void {
-    const inStepMs = this.#clock.monotonicMs() - this.#inStepSinceMs
-    if (!this.#inStep || inStepMs < Math.min(expirationMs, KEPT_AFTER_REBUILD_MS)) return
+    const loadedMs = this.#clock.monotonicMs() - this.#loadedSinceMs
+    if (!this.#isLoaded || loadedMs < Math.min(expirationMs, KEPT_AFTER_REBUILD_MS)) return
     this.state.expire(this.#nowMs(), expirationMs)
   }
 
@@ -164,7 +169,7 @@ export class ProducerTracker {
   async keepPast(offset: Offset): Promise<boolean> {
     await this.settled()
     // Where the log can't be read there is nothing to keep; producers with ids are refused then.
-    return !this.#inStep || this.state.isEmpty || (await this.#keep(offset))
+    return !this.#isLoaded || this.state.isEmpty || (await this.#keep(offset))
   }
 
   /**
@@ -178,13 +183,13 @@ export class ProducerTracker {
 
   /** A follower is to be installed, and no snapshot could be read: there will be one once this replica knows its state. */
   snapshotWanted(): boolean {
-    if (this.#inStep) this.#saveSnapshotLater()
+    if (this.#isLoaded) this.#saveSnapshotLater()
     return true
   }
 
   /** The leader's snapshot is here. */
   onSnapshot(): void {
-    if (!this.#inStep) this.#startRebuild()
+    if (!this.#isLoaded) this.#startRebuild()
   }
 
   onRoleChanged(): void {
@@ -217,7 +222,7 @@ export class ProducerTracker {
   async #keep(offset: Offset): Promise<boolean> {
     const rebuild = this.#rebuild
     let found = await this.#snapshots.committed(offset)
-    if (found === undefined && this.#inStep && (await this.#saveCommitted())) {
+    if (found === undefined && this.#isLoaded && (await this.#saveCommitted())) {
       // Looked at again: a later one, which may be cut off, may have been written in its place.
       found = await this.#snapshots.committed(offset)
     }
@@ -233,19 +238,22 @@ export class ProducerTracker {
   async #saveCommitted(): Promise<boolean> {
     const to = this.#log.highWatermark
     if (to < this.#log.logEnd.offset) {
-      const state = await this.#inTurn(() => this.#snapshots.stateAt(to, this.#nowMs()))
+      const state = await runLimited(this.#rebuilds, () =>
+        this.#snapshots.stateAt(to, this.#nowMs()),
+      )
       if (state !== undefined) return this.#snapshots.save(to, state)
     }
-    return this.#inStep && this.#saveSnapshot()
+    return this.#isLoaded && this.#saveSnapshot()
   }
 
   /** The snapshot that is awaited stands for all below its position; where nobody heals what can't be read, nothing can be kept. */
   get #coversWithoutState(): boolean {
-    if (this.#inStep) return false
+    if (this.#isLoaded) return false
     return this.#awaited !== undefined || this.#log.voters.length === 1
   }
 
   onCommitted(): void {
+    this.state.ledger.markCommitted(this.#log.highWatermark)
     if (this.#waiting.length > 0) this.#wake()
   }
 
@@ -259,8 +267,9 @@ export class ProducerTracker {
   close(): void {
     if (this.#closed) return
     this.#closed = true
-    if (this.#inStep && this.#bytesSinceSnapshot >= CLOSE_SNAPSHOT_BYTES) this.#saveSnapshotLater()
-    this.#inStep = false
+    if (this.#isLoaded && this.#bytesSinceSnapshot >= CLOSE_SNAPSHOT_BYTES)
+      this.#saveSnapshotLater()
+    this.#isLoaded = false
     this.#rebuild++
     this.#wake()
   }
@@ -268,7 +277,7 @@ export class ProducerTracker {
   #saveSnapshotLater(): void {
     this.#saveSnapshot().catch((error: unknown) => {
       this.#logger.error('a producer snapshot could not be saved', {
-        error: error instanceof Error ? (error.stack ?? error.message) : String(error),
+        error: errorText(error),
       })
     })
   }
@@ -286,35 +295,25 @@ export class ProducerTracker {
 
   #startRebuild(): void {
     if (this.#closed) return
-    this.#inStep = false
+    this.#isLoaded = false
     this.#failedAtMs = undefined
     this.#awaited = undefined
     const rebuild = ++this.#rebuild
     if (this.#keptTo > this.#log.logEnd.offset) this.#keptTo = asOffset(0)
     this.#wake()
-    // Nothing was ever written: in step at once. (Of a log that was deleted up to its end, a snapshot may still tell.)
+    // Nothing was ever written: loaded at once. (Of a log that was deleted up to its end, a snapshot may still tell.)
     if (this.#log.logEnd.offset === 0) {
       this.state.clear()
       this.#finish()
       return
     }
-    this.#rebuilding = this.#inTurn(() => this.#replay(rebuild)).catch((error: unknown) => {
+    const replayed = runLimited(this.#rebuilds, () => this.#replay(rebuild))
+    this.#rebuilding = replayed.catch((error: unknown) => {
       if (rebuild !== this.#rebuild) return
-      // The log stays readable; only idempotent produce is refused until a rebuild succeeds.
+      // The log stays readable; only idempotent produce and `read_committed` reads are refused until a rebuild succeeds.
       this.#failedAtMs = this.#clock.monotonicMs()
       this.#logger.error('producer state could not be rebuilt from the log', {
-        error: error instanceof Error ? (error.stack ?? error.message) : String(error),
-      })
-    })
-  }
-
-  /** For what reads megabytes of the log. */
-  #inTurn<Result>(read: () => Promise<Result>): Promise<Result> {
-    return new Promise((resolve, reject) => {
-      this.#rebuilds.run(() => {
-        read()
-          .then(resolve, reject)
-          .finally(() => this.#rebuilds.release())
+        error: errorText(error),
       })
     })
   }
@@ -331,11 +330,9 @@ export class ProducerTracker {
     if (known.kind === 'damaged' && this.#log.localStart > 0 && this.#giveUp()) return
     this.state.clear()
     let next = asOffset(this.#log.localStart)
+    const { tombstonesRemovedBelow } = this.#log
     if (known.kind === 'found') {
-      const nowMs = this.#nowMs()
-      for (const entry of known.entries) {
-        this.state.restore({ ...entry, lastSeenMs: Math.min(entry.lastSeenMs, nowMs) })
-      }
+      this.#snapshots.restore(this.state, known.image, known.at.offset, this.#nowMs())
       next = asOffset(Math.max(next, known.at.offset))
     }
     this.#bytesSinceSnapshot = 0
@@ -345,6 +342,8 @@ export class ProducerTracker {
       if (rebuild !== this.#rebuild) return
       next = after
     }
+    // A marker may have been removed under the replay.
+    if (tombstonesRemovedBelow !== this.#log.tombstonesRemovedBelow) return this.#replay(rebuild)
     this.#finish()
   }
 
@@ -382,8 +381,9 @@ export class ProducerTracker {
 
   #finish(): void {
     this.#next = this.#log.logEnd.offset
-    this.#inStep = true
-    this.#inStepSinceMs = this.#clock.monotonicMs()
+    this.#isLoaded = true
+    this.#loadedSinceMs = this.#clock.monotonicMs()
     if (this.#bytesSinceSnapshot >= SNAPSHOT_BYTES) this.#saveSnapshotLater()
+    this.#onLoaded?.()
   }
 }

@@ -6,7 +6,6 @@
 import { asOffset, type Offset } from '../base/brand.ts'
 import * as header from '../records/batch-header.ts'
 import { recordsWithoutHeaders } from '../records/read.ts'
-import type { ReplicatedLog } from '../replicated/replicated-log.ts'
 import type { StoredBytes } from '../storage/store.ts'
 import { readAnywhere, type WholeLog } from './whole-log.ts'
 
@@ -28,14 +27,14 @@ export function fromFirstRecord(stored: StoredBytes, from: Offset): StoredBytes 
   return undefined
 }
 
-/** The offset of the first batch with a record from `from` on, or the high watermark where none lies below that. */
+/** The offset of the first batch with a record from `from` on, or the end of what may be read where none lies below that. */
 export async function findRecordAhead(
-  records: WholeLog & { readonly log: Pick<ReplicatedLog, 'highWatermark'> },
+  records: WholeLog,
   from: Offset,
+  end: () => Offset,
 ): Promise<Offset> {
-  const { log } = records
-  for (let next = from; next < log.highWatermark;) {
-    const wanted = { from: next, below: log.highWatermark, maxBytes: SEARCH_BYTES }
+  for (let next = from; next < end();) {
+    const wanted = { from: next, below: end(), maxBytes: SEARCH_BYTES }
     const stored = await readAnywhere(records, wanted)
     const found = fromFirstRecord(stored, from)?.chunks[0]
     const base = found && header.baseOffsetAt(found, 0)
@@ -45,7 +44,7 @@ export async function findRecordAhead(
     // The log ends here: it was cut back, or has begun anew, and its high watermark is still the old one.
     if (stored.bytes === 0) break
   }
-  return log.highWatermark
+  return end()
 }
 
 /** Only where records are missing from a batch must it be looked into. */

@@ -4,13 +4,19 @@ import { asOffset, type Offset } from '../base/brand.ts'
 import { comparePositions, type Position } from '../base/position.ts'
 import type { Logger } from '../env/env.ts'
 import type { ReplicatedLog } from '../replicated/replicated-log.ts'
-import { type Snapshot, StoreError, type StoredBytes } from '../storage/store.ts'
+import { StoreError, type StoredBytes } from '../storage/store.ts'
 import { eachBatch } from './batches.ts'
-import { decodeProducerSnapshot, encodeProducerSnapshot } from './producer-snapshot.ts'
-import { type ProducerEntry, ProducerState } from './producer-state.ts'
+import {
+  decodeProducerImage,
+  decodeProducerSnapshot,
+  encodeProducerSnapshot,
+  type ProducerImage,
+} from './producer-snapshot.ts'
+import { ProducerState } from './producer-state.ts'
+import { emptyLedger } from './transactions/ledger.ts'
 
 export type Restored =
-  | ({ readonly kind: 'found'; readonly entries: readonly ProducerEntry[] } & Snapshot)
+  | { readonly kind: 'found'; readonly at: Position; readonly image: ProducerImage }
   | { readonly kind: 'awaited'; readonly at: Position }
   | { readonly kind: 'damaged' }
   /** Nothing lies below the local start, or it was moved by a version that kept nothing where there was no producer. */
@@ -37,10 +43,8 @@ export class SavedProducers {
     const { held, ahead, read } = await this.#log.snapshots.survey()
     for (const at of held.toReversed()) {
       const snapshot = await read(at)
-      const entries = snapshot === undefined ? undefined : decodeProducerSnapshot(snapshot.bytes)
-      if (snapshot !== undefined && entries !== undefined) {
-        return { kind: 'found', ...snapshot, entries }
-      }
+      const image = snapshot === undefined ? undefined : decodeProducerImage(snapshot.bytes)
+      if (image !== undefined) return { kind: 'found', at, image }
       this.#logger.warn('a corrupt producer snapshot was skipped', { offset: at.offset })
     }
     if (held.length > 0) return { kind: 'damaged' }
@@ -48,6 +52,18 @@ export class SavedProducers {
     return first === undefined || this.#log.localStart === 0
       ? { kind: 'none' }
       : { kind: 'awaited', at: first }
+  }
+
+  /** Fills an empty state from the snapshot at `offset`. Its times come from another process, whose clock may have been ahead. */
+  restore(state: ProducerState, image: ProducerImage, offset: Offset, nowMs: number): void {
+    for (const entry of image.entries) {
+      state.restore({ ...entry, lastSeenMs: Math.min(entry.lastSeenMs, nowMs) })
+    }
+    const ledger = image.ledger ?? emptyLedger(offset)
+    const open = ledger.open.map((one) => ({ ...one, startedMs: Math.min(one.startedMs, nowMs) }))
+    state.ledger.restore({ ...ledger, open })
+    // Compaction stops at the last stable offset, so these have ended, and a replay may never meet their markers.
+    if (offset < this.#log.tombstonesRemovedBelow) state.ledger.endAll(offset)
   }
 
   /** Where the newest ends that is durable and never truncated, if that is at or above `offset`. */
@@ -78,11 +94,12 @@ export class SavedProducers {
   /** The state at a committed offset: of the newest snapshot below, and what came after it. Undefined: it can't be read. */
   async stateAt(end: Offset, nowMs: number): Promise<ProducerState | undefined> {
     const known = await this.#log.snapshots.latest(end)
-    const entries = known === undefined ? undefined : decodeProducerSnapshot(known.bytes)
-    if (entries === undefined && this.#log.localStart > 0) return undefined
+    const image = known === undefined ? undefined : decodeProducerImage(known.bytes)
+    if (image === undefined && this.#log.localStart > 0) return undefined
     const state = new ProducerState()
-    for (const entry of entries ?? []) state.restore(entry)
-    let next = entries === undefined ? asOffset(0) : known!.at.offset
+    const { tombstonesRemovedBelow } = this.#log
+    let next = image === undefined ? asOffset(0) : known!.at.offset
+    if (image !== undefined) this.restore(state, image, next, nowMs)
     try {
       while (next < end) {
         const read = await readOrSkip(this.#log, next, end)
@@ -95,6 +112,9 @@ export class SavedProducers {
       if (error instanceof StoreError) return undefined
       throw error
     }
+    // A marker may have been removed under the replay.
+    if (tombstonesRemovedBelow !== this.#log.tombstonesRemovedBelow) return this.stateAt(end, nowMs)
+    state.ledger.markCommitted(end)
     return state
   }
 }

@@ -3,7 +3,12 @@
 
 import type { Offset } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { baseSequenceAt, producerEpochAt, producerIdAt } from '../records/batch-header.ts'
+import {
+  baseSequenceAt,
+  isControlAt,
+  producerEpochAt,
+  producerIdAt,
+} from '../records/batch-header.ts'
 import type { ReplicatedLog } from '../replicated/replicated-log.ts'
 import { MissingBatches } from './missing-batches.ts'
 import type { ProducerState, SequenceCheck } from './producer-state.ts'
@@ -20,7 +25,7 @@ export interface SequenceJudgeOptions {
   readonly log: Pick<ReplicatedLog, 'role'>
   readonly state: ProducerState
   /** Whether the state covers the whole log. */
-  readonly inStep: () => boolean
+  readonly isLoaded: () => boolean
   readonly nowMs: () => number
 }
 
@@ -32,14 +37,14 @@ export class SequenceJudge {
     this.#options = options
   }
 
-  /** Judges a batch with a producer id before it is appended; only while `inStep`. */
-  check(batch: Uint8Array): ProducerCheck {
-    const verdict = this.#options.state.check(batch, 0)
-    const isKnown = this.#options.state.get(producerIdAt(batch, 0)) !== undefined
+  /** Judges a batch with a producer id before it is appended; only while `isLoaded`. `startsAtZero`: as in `ProducerState.check`. */
+  check(batch: Uint8Array, startsAtZero = false): ProducerCheck {
+    const producerId = producerIdAt(batch, 0)
+    const verdict = this.#options.state.check(batch, 0, startsAtZero)
+    const isKnown = this.#options.state.knowsSequence(producerId, producerEpochAt(batch, 0))
     const mayBeEarly = verdict.kind === 'out-of-order' || (verdict.kind === 'next' && !isKnown)
     if (!mayBeEarly) return verdict
     const nowMs = this.#options.nowMs()
-    const producerId = producerIdAt(batch, 0)
     const expected =
       verdict.kind === 'out-of-order'
         ? verdict.expected
@@ -66,7 +71,7 @@ export class SequenceJudge {
   refused(batch: Uint8Array, error: ErrorCode | undefined): void {
     const producerId = producerIdAt(batch, 0)
     if (producerId < 0) return
-    if (this.#options.inStep() && this.#isWritten(batch)) return
+    if (this.#options.isLoaded() && this.#isWritten(batch)) return
     const producerEpoch = producerEpochAt(batch, 0)
     const sequence = baseSequenceAt(batch, 0)
     this.#missing.add(producerId, {
@@ -94,9 +99,16 @@ export class SequenceJudge {
     }
   }
 
-  /** A batch came into the log. */
+  /** A batch came into the log, and the state has observed it. */
   appended(batches: Uint8Array, at: number, nowMs: number): void {
-    if (this.#missing.size > 0) this.#missing.found(batches, at, nowMs)
+    if (this.#missing.size === 0) return
+    if (!isControlAt(batches, at)) return this.#missing.found(batches, at, nowMs)
+    // What is missing of an ended transaction never comes. A marker that began its epoch ended only earlier ones.
+    const producerId = producerIdAt(batches, at)
+    const epoch = producerEpochAt(batches, at)
+    const entry = this.#options.state.get(producerId)
+    const beganEpoch = entry?.batches.length === 0 && entry.marker?.isSequenceUnknown === false
+    this.#missing.forgetUpToEpoch(producerId, beganEpoch ? epoch - 1 : epoch)
   }
 }
 

@@ -81,23 +81,43 @@ export function filterBatch(
   if (kept.length === records && horizonMs === undefined)
     return { batch: records === 0 ? undefined : whole, records, kept: records, tombstones }
   if (kept.length === 0) return { batch: undefined, records, kept: 0, tombstones }
-  const head = whole.slice(0, header.BATCH_HEADER_BYTES)
+  const head = headOf(bytes, at)
   header.putInt32(head, header.RECORD_COUNT_AT, kept.length)
   header.putInt64(head, header.MAX_TIMESTAMP_AT, maxTimestampMs)
-  if (horizonMs !== undefined) {
-    header.putInt64(head, header.BASE_TIMESTAMP_AT, horizonMs)
-    const attributes = header.attributesAt(head, 0) | header.DELETE_HORIZON_BIT
-    header.putInt16(head, header.ATTRIBUTES_AT, attributes)
-    for (const [i, record] of kept.entries()) {
-      const own = new RecordCursor(record, 0, record.length)
-      own.next()
-      const delta = exactTimestamp(own, bytes, at) - BigInt(horizonMs)
-      kept[i] = withTimestampDelta(record, wideVarlong(BigInt.asIntN(64, delta)))
-    }
-  }
+  const stored = horizonMs === undefined ? kept : rebased(head, kept, horizonMs)
   const codec = codecOf(header.codecIdAt(bytes, at)) ?? 'none'
-  const batch = sealBatch(head, compress(codec, Buffer.concat(kept)))
+  const batch = sealBatch(head, compress(codec, Buffer.concat(stored)))
   return { batch, records, kept: kept.length, tombstones }
+}
+
+/** The transaction marker at `at`, saying when it may go. */
+export function markerWithHorizon(bytes: Uint8Array, at: number, horizonMs: number): Uint8Array {
+  const head = headOf(bytes, at)
+  const record = bytes.subarray(at + head.length, at + header.batchBytesAt(bytes, at))
+  return sealBatch(head, Buffer.concat(rebased(head, [record], horizonMs)))
+}
+
+/** A copy, which `slice` would not make of a Buffer. */
+function headOf(bytes: Uint8Array, at: number): Uint8Array {
+  return new Uint8Array(bytes.subarray(at, at + header.BATCH_HEADER_BYTES))
+}
+
+/** Puts the delete horizon in the place of the header's base timestamp, and returns the records with deltas that are relative to it. */
+function rebased(
+  head: Uint8Array,
+  records: readonly Uint8Array[],
+  horizonMs: number,
+): Uint8Array[] {
+  const moved = records.map((record) => {
+    const cursor = new RecordCursor(record, 0, record.length)
+    cursor.next()
+    const delta = exactTimestamp(cursor, head, 0) - BigInt(horizonMs)
+    return withTimestampDelta(record, wideVarlong(BigInt.asIntN(64, delta)))
+  })
+  header.putInt64(head, header.BASE_TIMESTAMP_AT, horizonMs)
+  const attributes = header.attributesAt(head, 0) | header.DELETE_HORIZON_BIT
+  header.putInt16(head, header.ATTRIBUTES_AT, attributes)
+  return moved
 }
 
 /** A record: its length, attributes, timestamp delta, and the rest. */
@@ -115,7 +135,7 @@ function withTimestampDelta(record: Uint8Array, timestampDelta: Uint8Array): Uin
 
 /** The batch at `at` without its records: its offsets, epoch, producer and sequence stay. */
 export function emptiedBatch(bytes: Uint8Array, at: number): Uint8Array {
-  const head = bytes.slice(at, at + header.BATCH_HEADER_BYTES)
+  const head = headOf(bytes, at)
   header.putInt16(head, header.ATTRIBUTES_AT, header.attributesAt(head, 0) & ~header.CODEC_MASK)
   header.putInt32(head, header.RECORD_COUNT_AT, 0)
   return sealBatch(head, new Uint8Array(0))

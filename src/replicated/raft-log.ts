@@ -15,6 +15,7 @@ import type {
   SegmentRewriter,
   Snapshots,
   StoredBytes,
+  TxnIndexStore,
 } from '../storage/store.ts'
 import { COMMITTED, CommitWaiters } from './commit-waiters.ts'
 import { type LogMetrics, RoleWatch } from './log-metrics.ts'
@@ -88,6 +89,10 @@ export class RaftLog implements ReplicatedLog, GroupListener {
     return this.#group.stored.snapshots
   }
 
+  get txnIndex(): TxnIndexStore {
+    return this.#group.stored.txnIndex
+  }
+
   needSnapshot(): boolean {
     return this.#group.needSnapshot()
   }
@@ -105,7 +110,9 @@ export class RaftLog implements ReplicatedLog, GroupListener {
     { expectedEpoch }: { readonly expectedEpoch?: LeaderEpoch } = {},
   ): AppendResult {
     if (this.#state !== 'open') return { kind: 'rejected', reason: 'closed' }
-    return this.#group.append(batches, expectedEpoch)
+    const result = this.#group.append(batches, expectedEpoch)
+    if (result.kind === 'accepted') this.#observers.notify((one) => one.onAppended?.(batches))
+    return result
   }
 
   whenCommitted(position: Position): Promise<CommitOutcome> {

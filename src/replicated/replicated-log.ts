@@ -15,6 +15,7 @@ import type {
   SegmentRewriter,
   Snapshots,
   StoredBytes,
+  TxnIndexStore,
 } from '../storage/store.ts'
 
 export type Role =
@@ -44,10 +45,9 @@ export type AppendResult =
 
 /** What a state machine above the log must follow, on leaders and followers alike (law R9). Called synchronously, in order. */
 export interface LogObserver {
-  /**
-   * Follower only, after the leader's batches (stamped, whole) were accepted into the local log; not yet committed. What a leader
-   * appends is known to whoever appended it.
-   */
+  /** Leader only, before `append` returns, with the stamped batches: whoever appended them, they are not yet committed. */
+  onAppended?(batches: Uint8Array): void
+  /** Follower only, after the leader's batches (stamped, whole) were accepted into the local log; not yet committed. */
   onReplicated?(batches: Uint8Array, baseOffset: Offset): void
   /**
    * After the local log was cut back: forget everything above the position. Committed records go so too where the log begins
@@ -99,6 +99,7 @@ export interface ReplicatedLog {
   /** Closes the active segment soon, if it holds records. After a restart it may be open again. */
   roll(): void
   readonly snapshots: Snapshots
+  readonly txnIndex: TxnIndexStore
   /**
    * What must be known of the records below the local start can't be read here: the leader's snapshot is asked for until
    * `onSnapshot`, and this replica does not lead meanwhile (law R5). False: there is no other replica.

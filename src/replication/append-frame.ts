@@ -2,10 +2,12 @@
 // their checksum is computed, once for all of them.
 
 import type { LogId, NodeId } from '../base/brand.ts'
+import { Level } from '../base/format-level.ts'
 import { comparePositions, type Position } from '../base/position.ts'
 import { payloadCrc } from '../cluster/transport/frames.ts'
 import type { SendPlan } from '../raft/events.ts'
 import type { Raft } from '../raft/raft.ts'
+import { hasTransactionalBatch } from '../records/markers.ts'
 import type { StoredBytes } from '../storage/store.ts'
 import { encodeGroupMessage, type WireBatch } from './group-codec.ts'
 import type { GroupNode } from './group-node.ts'
@@ -20,6 +22,7 @@ export class AppendFrame {
   readonly #node: GroupNode
   readonly #plan: AppendPlan
   readonly #chunks: readonly Uint8Array[]
+  readonly #batches: readonly Uint8Array[]
   readonly #crc: number
   readonly #release: (() => void) | undefined
   /** Who made it is one of them until `close`; the others are connections that have not taken its bytes yet. */
@@ -44,6 +47,7 @@ export class AppendFrame {
     this.#node = of.node
     this.#plan = plan
     this.#chunks = writer.finish()
+    this.#batches = read?.chunks ?? []
     this.#crc = payloadCrc(this.#chunks)
     this.#release = read?.release
   }
@@ -51,6 +55,12 @@ export class AppendFrame {
   /** Both plans must be of one state of the leader: all else that a frame says follows from that. */
   carriesOut({ prev, probe }: AppendPlan): boolean {
     return comparePositions(prev, this.#plan.prev) === 0 && probe === this.#plan.probe
+  }
+
+  /** A follower that was restarted with an earlier build must not get transactional batches. */
+  isReadableBy(follower: NodeId): boolean {
+    if (this.#node.knowsLevel(follower, Level.TRANSACTIONS)) return true
+    return !this.#batches.some(hasTransactionalBatch)
   }
 
   /** False: the lane did not take it. */

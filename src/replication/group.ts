@@ -9,6 +9,7 @@ import { Raft } from '../raft/raft.ts'
 import type { Effects, RaftEvent } from '../raft/events.ts'
 import type { AppendRequest, InstallRequest } from '../raft/messages.ts'
 import { stampBatches } from '../records/batch-header.ts'
+import { priorityOfAppend } from '../storage/space.ts'
 import { type StoredLog, StoreError } from '../storage/store.ts'
 import type { GroupDescriptor } from './descriptor.ts'
 import { Followers } from './followers.ts'
@@ -23,6 +24,7 @@ import { checkInStep } from './in-step.ts'
 import { LogChanges } from './log-changes.ts'
 import { LogStarts } from './log-starts.ts'
 import { Replication } from './sending.ts'
+import { hasTransactionalWireBatch, isTransactionalSnapshot } from './transaction-level.ts'
 
 /** What a leader appends was validated, or made here. */
 const JUST_CHECKED = { checked: true }
@@ -194,8 +196,7 @@ export class RaftGroup {
   /** A message of a voter whose identity was checked. */
   receive(from: NodeId, { message, bytes }: GroupMessage): void {
     if (this.#closed) return
-    const hasRecords = message.kind === 'append' && bytes.length > 0
-    if (hasRecords && !this.#node.store.admits(bytes.length, this.stored.priority)) {
+    if (message.kind === 'append' && bytes.length > 0 && !this.#canStore(message, bytes)) {
       this.#defer(from, message)
       return
     }
@@ -211,8 +212,20 @@ export class RaftGroup {
     }
   }
 
+  #canStore({ batches }: AppendRequest<WireBatch>, bytes: Uint8Array): boolean {
+    const { store } = this.#node
+    if (store.level < Level.TRANSACTIONS && hasTransactionalWireBatch(batches)) return false
+    return store.admits(bytes.length, priorityOfAppend(this.stored.priority, bytes))
+  }
+
   #receiveInstall(from: NodeId, message: InstallRequest, piece: Uint8Array): void {
-    if (message.begin > message.logStart && this.#node.store.level < Level.TIERS) {
+    const { level } = this.#node.store
+    const hasTransactions =
+      message.snapshot?.from === 0 && isTransactionalSnapshot(this.stored, piece)
+    if (
+      (message.begin > message.logStart && level < Level.TIERS) ||
+      (hasTransactions && level < Level.TRANSACTIONS)
+    ) {
       // A build that does not know such a log may still open this directory. It says its level once the metadata is here.
       this.#send(from, { kind: 'deferred', term: message.term })
     } else if (message.snapshot === undefined) {
@@ -263,7 +276,7 @@ export class RaftGroup {
     if (!this.#closed && this.#raft.role === 'leader') this.#replication.sendSnapshot(to)
   }
 
-  /** The disk is full: the leader hears so, and who leads is learnt all the same. */
+  /** The disk is full, or its directory is below the feature level: the leader hears so, and who leads is learnt all the same. */
   #defer(from: NodeId, append: AppendRequest<WireBatch>): void {
     const message = { ...append, starts: [], batches: [] }
     this.#step({ kind: 'message', from, message, nowMs: this.#now() })
@@ -278,7 +291,8 @@ export class RaftGroup {
     const epoch = this.#raft.term
     if (expectedEpoch !== undefined && expectedEpoch !== epoch) return rejected('fenced-epoch')
     // What full followers can't take would never commit, and would keep the next leader from applying retention.
-    if (this.stored.priority === 'records' && this.#node.lacksSpace(this.voters)) {
+    const priority = priorityOfAppend(this.stored.priority, batches)
+    if (priority === 'records' && this.#node.lacksSpace(this.voters)) {
       return rejected('storage-full')
     }
     const baseOffset = this.stored.end.offset

@@ -12,6 +12,7 @@ import type { Raft } from '../raft/raft.ts'
 import type { Snapshot, StoredLog } from '../storage/store.ts'
 import { encodeGroupMessage, SNAPSHOT_BYTES_MAX, type WireBatch } from './group-codec.ts'
 import type { GroupNode } from './group-node.ts'
+import { isTransactionalSnapshot } from './transaction-level.ts'
 
 const PIECE_BYTES = 256 * 1024
 
@@ -59,6 +60,14 @@ export class OutgoingInstalls {
     }
     if (sending.found === undefined) return false
     const { snapshot } = sending.found
+    const { node, stored, defer } = this.#options
+    const hasTransactions =
+      snapshot !== undefined && isTransactionalSnapshot(stored, snapshot.bytes)
+    if (hasTransactions && !node.knowsLevel(to, Level.TRANSACTIONS)) {
+      this.forget(to)
+      defer(to)
+      return false
+    }
     do {
       if (!this.#sendPiece(to, sending, snapshot)) return false
     } while (sending.sentBytes < (snapshot?.bytes.length ?? 0))

@@ -185,6 +185,10 @@ export class Replication {
   }
 
   #sendAppend(node: NodeId, frame: AppendFrame): boolean {
+    if (!frame.isReadableBy(node)) {
+      this.#defer(node)
+      return false
+    }
     if (!frame.sendTo(node)) return false
     const { upTo, bytes } = frame
     this.#raft.sent(node, upTo)

@@ -144,6 +144,7 @@ export class Committer {
       const filesTaken = log.filesBusy || log.swapping !== undefined
       if (FILES_FOLLOW[op.kind] && filesTaken) return true
       if (op.kind === 'truncate' && !this.#resolved(log)) return true
+      if (op.kind === 'install' && log.txnIndex.isDiscarding) return true
       if (op.kind === 'create' && !op.isFree()) return true
       const opened: boolean = compound || op.kind === 'truncate'
       if (op.kind === 'truncate' && !this.#hasPlace(group, log, compoundBytes(log))) return false

@@ -1,6 +1,7 @@
 // The store: wires journal, segments, caches and maintenance together and hands out logs.
 
 import { assert } from '../base/assert.ts'
+import { Level } from '../base/format-level.ts'
 import type { LogId } from '../base/brand.ts'
 import { voterOf } from '../base/directory-id.ts'
 import { Committer } from './committer.ts'
@@ -28,6 +29,7 @@ import { SegmentReader } from './segment-reader.ts'
 import { SegmentRolls } from './segment-rolls.ts'
 import { SegmentWriter } from './segment-writer.ts'
 import { SnapshotFiles } from './snapshots.ts'
+import { TxnIndexFiles } from './txnindex-files.ts'
 import { Space } from './space.ts'
 import {
   DESCRIPTOR_BYTES_MAX,
@@ -301,7 +303,10 @@ export class LocalStore implements Store {
     await this.flush()
     await this.#maintenance.sealIndexes(untilMs)
     for (const log of this.#logs.values()) log.shut('the store was closed')
-    for (const snapshots of this.#snapshots.values()) await snapshots.idle()
+    for (const [log, snapshots] of this.#snapshots) {
+      await snapshots.idle()
+      await log.txnIndex.idle()
+    }
     await this.#logFiles.idle()
     await this.#maintenance.checkpoint()
     await this.#maintenance.close()
@@ -378,13 +383,20 @@ export class LocalStore implements Store {
   }
 
   #newLog(state: LogState, created: boolean): Log {
+    const { disk, host, log: logger } = this.#env
+    const directory = `${this.#logsDirectory}/${state.directory}`
     return new Log(state, {
       host: this.#host,
-      path: `${this.#logsDirectory}/${state.directory}`,
+      path: directory,
       priority: this.#options.priorityOf(state.directory),
       tail: new LogTail(this.#cache),
       reads: this.#reads,
       snapshots: (log, path) => this.#newSnapshots(log, path),
+      txnIndex: new TxnIndexFiles({
+        ...{ disk, host, logger, directory },
+        ready: () => this.#segments.ensureDirectory(directory),
+        mayExist: created && this.#level >= Level.TRANSACTIONS,
+      }),
       created,
     })
   }
@@ -392,8 +404,7 @@ export class LocalStore implements Store {
   /** Its drop is durable. What is still being written is waited for by `close`. */
   #forget(log: Log): void {
     this.#dropping.delete(log)
-    const snapshots = this.#snapshots.get(log)
-    snapshots?.idle().then(
+    Promise.all([this.#snapshots.get(log)?.idle(), log.txnIndex.idle()]).then(
       () => this.#snapshots.delete(log),
       () => undefined, // whoever saved one was told, and so will be whoever closes
     )

@@ -6,6 +6,7 @@ import { asLogId, asOffset } from '../base/brand.ts'
 import { Level } from '../base/format-level.ts'
 import { summarizeBatches } from '../records/batch-header.ts'
 import { FileCache } from './file-cache.ts'
+import { TxnIndexFiles } from './txnindex-files.ts'
 import { IndexStore } from './index-store.ts'
 import { Log } from './log.ts'
 import { LogFiles } from './log-files.ts'
@@ -71,6 +72,10 @@ async function oneSegment(world: World) {
     reads: new LogReads(reader, new NextReads(world.env.timers, Infinity)),
     snapshots: (owner, directory) =>
       new SnapshotFiles({ disk, logger, log: owner, directory, ready }),
+    txnIndex: new TxnIndexFiles({
+      ...{ disk, logger, ready, host: world.env.host },
+      ...{ directory: path, mayExist: false },
+    }),
     created: true,
   })
   const logFiles = new LogFiles({

@@ -30,6 +30,7 @@ import { positionBelow } from './position-below.ts'
 import type { LogOwner } from './log-owner.ts'
 import type { LogReads } from './log-reads.ts'
 import { crcOfBatches, type Extent, type WritablePiece } from './segment-writer.ts'
+import { priorityOfAppend } from './space.ts'
 import type { LogTail } from './log-tail.ts'
 import {
   StoreError,
@@ -47,6 +48,7 @@ import {
   type StoredBytes,
   type StoredLog,
 } from './store.ts'
+import type { TxnIndexFiles } from './txnindex-files.ts'
 
 export class Log implements StoredLog {
   readonly state: LogState
@@ -55,6 +57,7 @@ export class Log implements StoredLog {
   readonly priority: LogPriority
   readonly tail: LogTail
   readonly snapshots: Snapshots
+  readonly txnIndex: TxnIndexFiles
   readonly #host: LogOwner
   readonly #reads: LogReads
   #config: LogConfig
@@ -115,6 +118,7 @@ export class Log implements StoredLog {
       readonly tail: LogTail
       readonly reads: LogReads
       readonly snapshots: (log: StoredLog, path: string) => Snapshots
+      readonly txnIndex: TxnIndexFiles
       readonly created: boolean
     },
   ) {
@@ -134,6 +138,7 @@ export class Log implements StoredLog {
     this.created = deps.created
     this.damages = new LogDamage(this.#starts)
     this.snapshots = deps.snapshots(this, deps.path)
+    this.txnIndex = deps.txnIndex
   }
 
   get id(): LogId {
@@ -218,7 +223,8 @@ export class Log implements StoredLog {
   ): void {
     this.#checkUsable()
     checkContiguous(this, batches, summary)
-    this.#host.admit(batches.length, this.priority, replicated ? 'replicated' : 'new')
+    const priority = priorityOfAppend(this.priority, batches)
+    this.#host.admit(batches.length, priority, replicated ? 'replicated' : 'new')
     for (const part of splitBatches(batches, summary, this.#config.segmentBytes)) {
       const bytes = this.tail.append(part.bytes, part.batches)
       const end = asOffset(part.batches.at(-1)!.lastOffset + 1)
@@ -267,6 +273,8 @@ export class Log implements StoredLog {
     this.truncations++
     this.tail.clear()
     this.durableEnd.cut({ epoch: NO_EPOCH, offset: asOffset(0) })
+    const discarded = this.txnIndex.discard()
+    if (this.txnIndex.isDiscarding) void discarded.then(() => this.#host.wake(this))
     this.#push({ kind: 'install', to, after: this.#end, cut: true })
   }
 

@@ -151,6 +151,8 @@ export class Repairs {
     }
     await rewrite.finish()
     this.#jobs.delete(log)
+    // The leader's bytes may hold aborted records that compaction had removed here, and that the index does not list.
+    await log.txnIndex.discard()
     const counts = await log.replaceSegments({
       replaced: [segment],
       revision: rewrite.revision,
@@ -159,6 +161,7 @@ export class Repairs {
       maxTimestampMs: segment.maxTimestampMs,
       tombstonesRemovedBelow: asOffset(0),
     })
+    await log.txnIndex.discard()
     if (counts) return damage.to
     await rewrite.remove()
     return damage.from

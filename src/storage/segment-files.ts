@@ -32,6 +32,12 @@ export function parseSegmentFile(
   return { base: asOffset(Number(digits)), kind }
 }
 
+export const TXNINDEX_CHECKPOINT = 'txnindex.checkpoint'
+
+/** Of the aborted index, by the offset of its first marker. */
+export const txnIndexName = (base: Offset): string => `${String(base).padStart(20, '0')}.txnindex`
+
 /** Segments, indexes, swap files and snapshots, finished or not. Storage deletes no file with another name. */
 export const isLogFile = (name: string): boolean =>
-  /^\d{20}(\.(log|index|timeindex|\d+\.swap)|--?\d+\.snapshot(\.tmp)?)$/.test(name)
+  /^\d{20}(\.(log|index|timeindex|\d+\.swap)|--?\d+\.snapshot(\.tmp)?)$/.test(name) ||
+  /^(\d{20}\.txnindex|txnindex\.checkpoint)(\.tmp)?$/.test(name)

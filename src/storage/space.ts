@@ -6,6 +6,7 @@
 
 import type { Disk } from '../env/disk.ts'
 import type { Clock, LogFields, Logger, Timer, Timers } from '../env/env.ts'
+import { areControlBatches } from '../records/markers.ts'
 import type { JournalSlots } from './journal-slots.ts'
 import type { StoreOptions } from './options.ts'
 import { StoreError, type LogPriority } from './store.ts'
@@ -37,6 +38,11 @@ const RESERVE_SHARE_MAX = 1 / 4
 const RESUME_MARGIN = 1 / 32
 /** The active file, the next one, and the one that is kept for control records. */
 const JOURNAL_FILES_MIN = 3
+
+/** Markers may use the reserve: uploads and compaction stop at the last stable offset, so a full disk would otherwise stay full. */
+export function priorityOfAppend(ofLog: LogPriority, batches: Uint8Array): LogPriority {
+  return ofLog === 'records' && areControlBatches(batches) ? 'offsets' : ofLog
+}
 
 export interface FileSystemSpace {
   readonly freeBytes: number

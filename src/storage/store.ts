@@ -55,7 +55,7 @@ export interface Store {
   close(): Promise<void>
 }
 
-/** How far a log may use the disk's reserve: user topics not at all, committed offsets in part, cluster metadata to the last byte. */
+/** How far a log may use the disk's reserve: user topics not at all, coordinators and markers in part, metadata to the last byte. */
 export type LogPriority = 'records' | 'offsets' | 'metadata'
 
 export interface AppendOptions {
@@ -220,6 +220,31 @@ export interface StoredLog {
 
   /** State as of a position, opaque here, kept beside the log: see `Snapshots`. */
   readonly snapshots: Snapshots
+  readonly txnIndex: TxnIndexStore
+}
+
+/** The files of a log's aborted index, which can be rebuilt from the log. No call rejects for want of space or a failing disk. */
+export interface TxnIndexStore {
+  /** Grows with every `discard`. An install and a repair discard, since they may bring back records that compaction had removed here. */
+  readonly generation: number
+  /** Undefined: there is none, or it can't be read. */
+  readCheckpoint(): Promise<Uint8Array | undefined>
+  readFile(base: Offset): Promise<Uint8Array | undefined>
+  /** Resolves to whether the update is durable. One of an earlier generation is not written. */
+  save(update: TxnIndexUpdate): Promise<boolean>
+  /** Resolves when the checkpoint is durably deleted. */
+  discard(): Promise<void>
+  /** Resolves when nothing is being written. */
+  idle(): Promise<void>
+}
+
+export interface TxnIndexUpdate {
+  readonly generation: number
+  /** Written before the checkpoint. */
+  readonly changed: readonly { readonly base: Offset; readonly bytes: Uint8Array }[]
+  readonly checkpoint: Uint8Array
+  /** All other files are deleted after it. */
+  readonly kept: readonly Offset[]
 }
 
 export interface SegmentRange {

@@ -1,6 +1,6 @@
-// DescribeProducers: what partitions remember of their idempotent producers, which consoles show.
+// DescribeProducers: what partitions remember of their idempotent producers and open transactions, which consoles show.
 
-import type { ProducerEntry } from '../../partition/producer-state.ts'
+import type { ProducerEntry, ProducerState } from '../../partition/producer-state.ts'
 import { STEPS_PER_TURN, Turns } from '../../env/turns.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
@@ -23,7 +23,7 @@ const PRODUCERS_PER_TURN = 1_000
 export class DescribeProducersHandler implements ApiHandler<Request, Response> {
   readonly notes =
     'Any replica of a partition can answer DescribeProducers, from its own log. The last timestamp of a producer is the ' +
-    'time when its last batch reached the node. Transactions are not supported yet.'
+    'time when its last batch reached the node.'
   readonly #services: Services
 
   constructor(services: Services) {
@@ -65,18 +65,20 @@ export class DescribeProducersHandler implements ApiHandler<Request, Response> {
     return {
       partitionIndex: index,
       errorCode: ErrorCode.NONE,
-      activeProducers: Array.from(state.entries(), described),
+      activeProducers: Array.from(state.entries(), (entry) => described(entry, state)),
     }
   }
 }
 
-function described({ producerId, producerEpoch, batches, lastSeenMs }: ProducerEntry) {
+function described(entry: ProducerEntry, { ledger }: ProducerState) {
+  const { producerId, producerEpoch, batches, lastSeenMs, marker } = entry
   return {
     producerId,
     producerEpoch,
     lastSequence: batches.at(-1)?.lastSequence ?? -1,
     lastTimestamp: Math.round(lastSeenMs),
-    coordinatorEpoch: -1,
+    coordinatorEpoch: marker?.coordinatorEpoch ?? -1,
+    currentTxnStartOffset: ledger.openOf(producerId)?.firstOffset ?? -1,
   }
 }
 

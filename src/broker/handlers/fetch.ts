@@ -1,4 +1,4 @@
-// Fetch: reads record batches below the high watermark, waiting up to maxWaitMs for minBytes of them.
+// Fetch: reads record batches below the high watermark or the last stable offset, waiting up to maxWaitMs for minBytes of them.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
@@ -30,7 +30,8 @@ export class FetchHandler implements ApiHandler<Request, Response> {
   readonly notes =
     'Incremental fetch sessions (KIP-227), topic ids, epoch fencing and diverging epochs (KIP-320, ' +
     'KIP-595) and the current leader in error responses (KIP-951) are supported. `read_committed` ' +
-    'consumers read up to the high watermark, because there are no transactions yet. Fetching from ' +
+    'consumers read up to the last stable offset, which is reported as -1 while a leader loads its producer state. ' +
+    'Fetching from ' +
     'followers (KIP-392) is not supported: a consumer that keeps fetching from a follower is redirected ' +
     'to the leader as its preferred read replica. Kafka brokers cannot replicate from a Chronik node.'
   readonly #services: Services
@@ -55,6 +56,7 @@ export class FetchHandler implements ApiHandler<Request, Response> {
         lateWaitMs: config['remote.fetch.max.wait.ms'],
         minBytes: Math.min(request.minBytes, maxBytes),
         maxBytes,
+        readCommitted: request.isolationLevel === READ_COMMITTED,
       },
       find: (target) => findPartition(this.#services, context, AclOperation.read, target),
     })
@@ -139,7 +141,8 @@ export class FetchHandler implements ApiHandler<Request, Response> {
       highWatermark: answer.highWatermark,
       lastStableOffset: answer.lastStableOffset,
       logStartOffset: answer.logStart,
-      abortedTransactions: request.isolationLevel === READ_COMMITTED ? [] : null,
+      abortedTransactions:
+        request.isolationLevel === READ_COMMITTED ? (answer.aborted ?? []) : null,
       records: isForeign ? [] : (answer.records?.chunks ?? []),
     }
     if (answer.diverging !== undefined && version >= 12) {
@@ -182,6 +185,7 @@ function toldOf({ answer }: FetchFound): Told {
   return {
     errorCode: answer.error,
     highWatermark: answer.highWatermark,
+    lastStableOffset: answer.lastStableOffset,
     logStart: answer.logStart,
     recordBytes: answer.records?.bytes ?? 0,
     diverging: answer.diverging !== undefined,

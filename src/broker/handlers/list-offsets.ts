@@ -1,6 +1,8 @@
 // ListOffsets: the earliest, latest, largest-timestamp and first-at-or-after offsets of partitions this node leads.
 
-import type { ListOffsetAnswer } from '../../partition/list-offsets.ts'
+import { asOffset } from '../../base/brand.ts'
+import { LATEST_TIMESTAMP, type ListOffsetAnswer } from '../../partition/list-offsets.ts'
+import type { Partition } from '../../partition/partition.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { listOffsets } from '../../protocol/messages/list-offsets.ts'
@@ -27,6 +29,7 @@ const SPECIAL_SINCE: ReadonlyMap<number, number> = new Map([
   [-5, 9],
   [-6, 11],
 ])
+const READ_COMMITTED = 1
 const LEADER_EPOCH_SINCE = 4
 /** Before v5 clients do not know OFFSET_NOT_AVAILABLE. */
 const NOT_AVAILABLE_SINCE = 5
@@ -34,8 +37,9 @@ const NOT_AVAILABLE_SINCE = 5
 export class ListOffsetsHandler implements ApiHandler<Request, Response> {
   readonly notes =
     'Each special timestamp of ListOffsets (such as earliest or latest) is supported from the API version that ' +
-    'introduced it. For `read_committed` consumers the latest offset is the high watermark, because there are no ' +
-    'transactions yet. Chronik serves this API only to clients, not to Kafka brokers.'
+    'introduced it. For `read_committed` consumers the latest offset is the last stable offset. In a Chronik-specific ' +
+    'tagged field (10000), a client may ask for the lag of an offset without markers and aborted records. ' +
+    'Chronik serves this API only to clients, not to Kafka brokers.'
   readonly #services: Services
 
   constructor(services: Services) {
@@ -52,12 +56,13 @@ export class ListOffsetsHandler implements ApiHandler<Request, Response> {
     const counts = countPartitions(request)
     const { config } = this.#services
     const timeoutMs = request.timeoutMs || config['remote.list.offsets.request.timeout.ms']
+    const readCommitted = request.isolationLevel === READ_COMMITTED
     const topics = await Promise.all(
       request.topics.map(async (topic) => ({
         name: topic.name,
         partitions: await Promise.all(
           topic.partitions.map((asked) =>
-            this.#answer(context, topic.name, asked, { counts, timeoutMs }),
+            this.#answer(context, topic.name, asked, { counts, timeoutMs, readCommitted }),
           ),
         ),
       })),
@@ -79,9 +84,13 @@ export class ListOffsetsHandler implements ApiHandler<Request, Response> {
     context: RequestContext,
     topic: string,
     asked: PartitionAsked,
-    about: { readonly counts: ReadonlyMap<string, number>; readonly timeoutMs: number },
+    about: {
+      readonly counts: ReadonlyMap<string, number>
+      readonly timeoutMs: number
+      readonly readCommitted: boolean
+    },
   ): Promise<PartitionAnswer> {
-    const { partitionIndex, timestamp, currentLeaderEpoch } = asked
+    const { partitionIndex, timestamp } = asked
     const name = { topic, topicId: ZERO_UUID, index: partitionIndex }
     const partition = findPartition(this.#services, context, AclOperation.describe, name)
     const refused = ErrorCode.TOPIC_AUTHORIZATION_FAILED
@@ -95,7 +104,7 @@ export class ListOffsetsHandler implements ApiHandler<Request, Response> {
     const found = await withTimeout(
       this.#services.deadlines,
       about.timeoutMs,
-      partition.listOffset({ timestampMs: timestamp, currentLeaderEpoch }),
+      lookUp(partition, asked, about.readCommitted),
       () => undefined,
     )
     if (found === undefined) return failed(partitionIndex, ErrorCode.REQUEST_TIMED_OUT)
@@ -104,10 +113,23 @@ export class ListOffsetsHandler implements ApiHandler<Request, Response> {
       errorCode: errorFor(context.version, found),
       timestamp: found.timestampMs,
       offset: found.offset,
+      lag: found.lag ?? -1,
     }
     const withEpoch = context.version >= LEADER_EPOCH_SINCE
     return withEpoch ? { ...answer, leaderEpoch: found.leaderEpoch } : answer
   }
+}
+
+async function lookUp(
+  partition: Partition,
+  { timestamp: timestampMs, currentLeaderEpoch, lagFrom }: PartitionAsked,
+  readCommitted: boolean,
+): Promise<ListOffsetAnswer & { readonly lag?: number }> {
+  const found = await partition.listOffset({ timestampMs, currentLeaderEpoch, readCommitted })
+  const wantsLag = timestampMs === LATEST_TIMESTAMP && lagFrom >= 0
+  if (!wantsLag || found.error !== ErrorCode.NONE) return found
+  const undelivered = await partition.countUndelivered(asOffset(lagFrom), found.offset)
+  return { ...found, lag: Math.max(0, found.offset - lagFrom - undelivered) }
 }
 
 function errorFor(version: number, { error }: ListOffsetAnswer): ErrorCode {

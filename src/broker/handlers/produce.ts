@@ -8,11 +8,10 @@ import { QuietLog } from '../../env/quiet-log.ts'
 import { commitErrorCode } from '../../partition/errors.ts'
 import type { Partition } from '../../partition/partition.ts'
 import type { RestoredRecords } from '../../partition/append-restored.ts'
-import { onceSafe, type ProduceResult } from '../../partition/produce.ts'
+import { onceSafe, type ProduceJoin, type ProduceResult } from '../../partition/produce.ts'
 import { errorMessage, ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { produce } from '../../protocol/messages/produce.ts'
-import { BATCH_HEADER_BYTES, isTransactionalAt } from '../../records/batch-header.ts'
 import type { CommitOutcome } from '../../replicated/replicated-log.ts'
 import { shortened } from '../../security/audit.ts'
 import { allowsOnCluster } from '../../security/authorizer.ts'
@@ -30,11 +29,13 @@ import {
 import type { Services } from '../services.ts'
 import { CurrentLeaders } from './current-leaders.ts'
 import { findPartition, type AskedPartition } from './find-partition.ts'
+import { IMPLICIT_JOIN_SINCE, isTransactionalBatch, ProduceJoins } from './produce-joins.ts'
 import { localWaitMs, withTimeout } from './with-timeout.ts'
 
 type Request = RequestOf<typeof produce>
 type Response = ResponseInputOf<typeof produce>
 type Asked = Request['topicData'][number]['partitionData'][number]
+type Appended = Outcome<Response> | Accepted<Response>
 type TopicAnswer = Response['responses'][number]
 
 interface PartitionAnswer {
@@ -66,7 +67,8 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
     'producers, topic ids, record errors and the current leader in error responses (KIP-951) are supported. If a ' +
     'producer retries a batch that is already in the log after it has written more than five later batches, Chronik ' +
     'returns `DUPLICATE_SEQUENCE_NUMBER`, which clients treat as success; Kafka reports such a batch as out of order. ' +
-    'Transactional batches are rejected, because transactions are not supported yet. Produce versions 0 to 2 are ' +
+    "A transaction's first batch in a partition is always verified with the coordinator; from version 12 on, it adds the " +
+    'partition to the transaction (KIP-890). Produce versions 0 to 2 are ' +
     'rejected, but are still advertised, because old librdkafka versions do not compress otherwise. The `timeoutMs` of a ' +
     'Produce request limits the wait for followers; with `acks=1` or a single replica, the effective timeout is at least ' +
     '5 s. A malformed batch that Kafka accepts (wrong offset deltas, bytes after the compressed stream, attributes that ' +
@@ -91,31 +93,46 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
     if (acks !== -1 && acks !== 0 && acks !== 1) {
       return this.failed(request, ErrorCode.INVALID_REQUIRED_ACKS)
     }
-    if (!this.#mayHaveTransaction(context, request)) {
+    const isTransactional = hasTransactionalBatch(request)
+    if (isTransactional && !this.#mayUseTransactionalId(context, request)) {
       const refused = ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
       return acks === 0 ? CLOSE_CONNECTION : this.failed(request, refused)
     }
     const notReady = this.#notReady(context, request)
-    if (notReady.length === 0) return this.#produce(context, request)
+    const proceed = (): Appended | Promise<Appended> =>
+      isTransactional ? this.#joinAndProduce(context, request) : this.#produce(context, request)
+    if (notReady.length === 0) return proceed()
     // Not accepted: the connection's next request waits too. Were one of several pipelined batches of a producer refused and
     // the next one taken, its sequence would be broken for good.
     const { deadlines } = this.#services
     const ready = Promise.all(notReady).then(() => undefined)
-    return withTimeout(deadlines, patienceMs(request), ready, () => undefined).then(() => {
-      const handled = this.#produce(context, request)
-      return handled instanceof Accepted ? new Promise(handled.onceCompleted) : handled
-    })
+    return withTimeout(deadlines, patienceMs(request), ready, () => undefined).then(proceed)
   }
 
-  #mayHaveTransaction(context: RequestContext, { transactionalId, topicData }: Request): boolean {
-    if (transactionalId === null) return true
+  #mayUseTransactionalId(context: RequestContext, { transactionalId }: Request): boolean {
+    if (transactionalId === null) return false
     const { authorizer } = this.#services
-    const isUsed = topicData.some(({ partitionData }) =>
-      partitionData.some(({ records }) => records !== null && isTransactional(records)),
-    )
     const { write } = AclOperation
-    return (
-      !isUsed || authorizer.allows(context, write, AclResource.transactionalId, transactionalId)
+    return authorizer.allows(context, write, AclResource.transactionalId, transactionalId)
+  }
+
+  /** The connection's next request waits until this one is appended, so that pipelined batches keep their order. */
+  #joinAndProduce(context: RequestContext, request: Request): Appended | Promise<Appended> {
+    const { transactions, deadlines } = this.#services
+    const transactionalId = request.transactionalId ?? ''
+    const joins = new ProduceJoins(transactions, { transactionalId, version: context.version })
+    for (const { name, topicId, partitionData } of request.topicData) {
+      for (const { index, records, restoreAt } of partitionData) {
+        if (restoreAt >= 0 || !isTransactionalBatch(records)) continue
+        const partition = findWritable(this.#services, context, { topic: name, topicId, index })
+        if (typeof partition !== 'number') joins.begin(partition, records)
+      }
+    }
+    const { answered } = joins
+    if (answered === undefined) return this.#produce(context, request)
+    const waitMs = localWaitMs(patienceMs(request))
+    return withTimeout(deadlines, waitMs, answered, () => undefined).then(() =>
+      this.#produce(context, request, joins),
     )
   }
 
@@ -140,7 +157,7 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
     return waits
   }
 
-  #produce(context: RequestContext, request: Request): Handled<Response> {
+  #produce(context: RequestContext, request: Request, joins?: ProduceJoins): Appended {
     const { acks } = request
     const operation = new ProduceOperation({
       services: this.#services,
@@ -148,7 +165,7 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
       request,
       answerSoon: this.#answerSoon,
     })
-    operation.append(request)
+    operation.append(request, joins)
     // The producer of acks=0 learns of an error by losing its connection.
     if (acks === 0 && operation.firstError !== undefined) {
       const message =
@@ -218,7 +235,7 @@ class ProduceOperation {
     return this.#waiting === 0
   }
 
-  append({ topicData }: Request): void {
+  append({ topicData }: Request, joins: ProduceJoins | undefined): void {
     this.#topics = topicData.map(({ name, topicId, partitionData }) => ({
       name,
       topicId,
@@ -227,26 +244,25 @@ class ProduceOperation {
         // The request is kept until it is answered. The log has a copy, so the frame can go with the next young objects.
         asked.records = null
         const of = { topic: name, topicId, index }
-        const partition = this.#find(of)
+        const partition = findWritable(this.#services, this.#context, of)
         if (typeof partition === 'number') return this.#refused(of, partition, null)
         return restoreAt < 0
-          ? this.#appendTo(partition, of, records)
+          ? this.#appendTo(partition, of, records, joins?.of(partition))
           : this.#restoreTo(partition, of, { records, at: restoreAt })
       }),
     }))
   }
 
-  #find(name: AskedPartition): Partition | ErrorCode {
-    const partition = findPartition(this.#services, this.#context, AclOperation.write, name)
-    if (typeof partition === 'number') return partition
-    const topic = this.#services.controller.image.topicsById.get(partition.topicId)
-    const refused = topic?.isInternal === true && this.#context.clientId !== ADMIN_CLIENT_ID
-    return refused ? ErrorCode.INVALID_TOPIC_EXCEPTION : partition
-  }
-
-  #appendTo(partition: Partition, of: AskedPartition, records: Uint8Array | null): PartitionAnswer {
+  #appendTo(
+    partition: Partition,
+    of: AskedPartition,
+    records: Uint8Array | null,
+    join: ProduceJoin | undefined,
+  ): PartitionAnswer {
     const result = partition.produce({
       records,
+      join,
+      hasEpochPerTransaction: this.#context.version >= IMPLICIT_JOIN_SINCE,
       acks: this.#acks,
       inSyncReplicas: this.#inSyncCount(partition),
       zstdAllowed: this.#context.version >= ZSTD_SINCE,
@@ -327,6 +343,8 @@ class ProduceOperation {
   /** Calls back when every append is settled or the client's patience is over. */
   onceCompleted(complete: (outcome: Outcome<Response>) => void): void {
     this.#complete = complete
+    // A request that had to wait is accepted a moment after its append.
+    if (this.settled) return this.#answerSoon(this)
     // Without a response nobody waits; the request counts as in work until its bytes are safe.
     if (this.#acks === 0) return
     const waitMs = this.#awaitsFollowers ? this.#patienceMs : localWaitMs(this.#patienceMs)
@@ -355,9 +373,26 @@ class ProduceOperation {
   }
 }
 
-/** Whatever else is wrong with them shows later. */
-function isTransactional(records: Uint8Array): boolean {
-  return records.length >= BATCH_HEADER_BYTES && isTransactionalAt(records, 0)
+function findWritable(
+  services: Services,
+  context: RequestContext,
+  name: AskedPartition,
+): Partition | ErrorCode {
+  const partition = findPartition(services, context, AclOperation.write, name)
+  if (typeof partition === 'number') return partition
+  const topic = services.controller.image.topicsById.get(partition.topicId)
+  const refused = topic?.isInternal === true && context.clientId !== ADMIN_CLIENT_ID
+  return refused ? ErrorCode.INVALID_TOPIC_EXCEPTION : partition
+}
+
+/** Restored batches belong to no live transaction. */
+function hasTransactionalBatch({ topicData }: Request): boolean {
+  for (const { partitionData } of topicData) {
+    for (const { records, restoreAt } of partitionData) {
+      if (restoreAt < 0 && isTransactionalBatch(records)) return true
+    }
+  }
+  return false
 }
 
 /** How long the request may wait: as long as the client does, but no longer than Kafka's clients do by default. */

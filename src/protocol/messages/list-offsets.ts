@@ -5,10 +5,17 @@
 import { api } from '../message.ts'
 import { array, field, int16, int32, int64, int64Clamped, int8, string, struct } from '../schema.ts'
 
+/**
+ * Chronik's own. With the latest offset, a client may ask for the lag of a consumer at `lagFrom`, which leaves out transaction markers
+ * and aborted records. The answer is -1 if it was not asked for, or the node does not know the field.
+ */
+const LAG_TAG = 10_000
+
 const listOffsetsPartition = struct([
   field('partitionIndex', int32),
   field('currentLeaderEpoch', int32, { since: 4, default: -1, ignorable: true }),
   field('timestamp', int64Clamped),
+  field('lagFrom', int64Clamped, { since: 6, tag: LAG_TAG, default: -1 }),
 ])
 
 const listOffsetsTopic = struct([
@@ -22,6 +29,7 @@ const listOffsetsPartitionResponse = struct([
   field('timestamp', int64, { default: -1 }),
   field('offset', int64, { default: -1 }),
   field('leaderEpoch', int32, { since: 4, default: -1 }),
+  field('lag', int64Clamped, { since: 6, tag: LAG_TAG, default: -1 }),
 ])
 
 const listOffsetsTopicResponse = struct([

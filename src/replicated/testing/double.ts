@@ -192,6 +192,10 @@ export class ReplicatedLogDouble implements ReplicatedLog {
     return this.#log.snapshots
   }
 
+  get txnIndex(): MemoryLog['txnIndex'] {
+    return this.#log.txnIndex
+  }
+
   /** It is the only replica. */
   needSnapshot(): boolean {
     return false
@@ -216,6 +220,7 @@ export class ReplicatedLogDouble implements ReplicatedLog {
     const baseOffset = this.#log.end.offset
     this.#log.append(batches, stampBatches(batches, baseOffset, epoch))
     const end = this.#log.end
+    this.#observers.notify((observer) => observer.onAppended?.(batches))
     if (this.autoCommit) void Promise.resolve().then(() => this.#commitIfLeading(end))
     return { kind: 'accepted', baseOffset, end }
   }

@@ -20,6 +20,7 @@ import {
   type StoredBytes,
   StoreError,
 } from '../../storage/store.ts'
+import { MemoryTxnIndex } from '../../storage/testing/memory-txnindex.ts'
 
 interface Batch {
   readonly bytes: Uint8Array
@@ -28,6 +29,7 @@ interface Batch {
 
 export class MemoryLog {
   readonly epochs = new EpochTable()
+  readonly txnIndex = new MemoryTxnIndex()
   logStart = asOffset(0)
   end: Position = { epoch: asLeaderEpoch(-1), offset: asOffset(0) }
   #batches: Batch[] = []
@@ -102,6 +104,7 @@ export class MemoryLog {
   }
 
   install(to: StoredInstall): void {
+    void this.txnIndex.discard()
     this.truncate({ epoch: NO_EPOCH, offset: this.logStart })
     for (const entry of to.epochs) this.epochs.add(entry)
     const { logStart, begin = logStart } = to

@@ -176,6 +176,10 @@ export class MemoryStoredLog implements StoredLog {
     return this.#log.bytes
   }
 
+  get txnIndex(): MemoryLog['txnIndex'] {
+    return this.#log.txnIndex
+  }
+
   get snapshots(): MemoryLog['snapshots'] {
     return this.#log.snapshots
   }

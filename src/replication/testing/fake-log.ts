@@ -35,6 +35,7 @@ import {
   type StoredBytes,
   type StoredLog,
 } from '../../storage/store.ts'
+import { MemoryTxnIndex } from '../../storage/testing/memory-txnindex.ts'
 
 export const at = (epoch: number, offset: number): Position => ({
   epoch: asLeaderEpoch(epoch),
@@ -255,6 +256,8 @@ export class FakeLog implements StoredLog {
   readonly saved: Snapshot[] = []
   /** Settles what is being taken over. */
   adopted: ((durable: boolean) => void) | undefined
+
+  readonly txnIndex = new MemoryTxnIndex()
 
   get snapshots(): Snapshots {
     const keep = (at: Position, bytes: Uint8Array): void => void this.saved.push({ at, bytes })

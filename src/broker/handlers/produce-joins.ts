@@ -1,0 +1,82 @@
+// The joins that a transactional Produce request needs before its batches are appended: a transaction's first batch in a partition
+// waits until the coordinator has added the partition (transaction version 2) or verified that the client did (version 1).
+
+import type { Partition } from '../../partition/partition.ts'
+import type { ProduceJoin } from '../../partition/produce.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import * as header from '../../records/batch-header.ts'
+import type { TransactionJoinPort } from '../../replicated/transaction-ports.ts'
+
+/** From this Produce version on, a partition joins with its first batch (KIP-890). */
+export const IMPLICIT_JOIN_SINCE = 12
+const ABORTABLE_SINCE = 11
+
+/** Clients retry this code without refreshing their metadata. */
+const UNANSWERED: ProduceJoin = {
+  kind: 'refused',
+  error: ErrorCode.NOT_ENOUGH_REPLICAS,
+  message: 'the transaction coordinator could not verify the partition yet',
+}
+
+/** Whatever else is wrong with the records shows when they are validated. */
+export function isTransactionalBatch(records: Uint8Array | null): records is Uint8Array {
+  if (records === null || records.length < header.BATCH_HEADER_BYTES) return false
+  return header.magicAt(records, 0) === header.MAGIC_V2 && header.isTransactionalAt(records, 0)
+}
+
+export class ProduceJoins {
+  readonly #port: TransactionJoinPort
+  readonly #transactionalId: string
+  readonly #version: number
+  readonly #joins = new Map<Partition, ProduceJoin>()
+  readonly #answers: Promise<void>[] = []
+
+  constructor(port: TransactionJoinPort, request: { transactionalId: string; version: number }) {
+    this.#port = port
+    this.#transactionalId = request.transactionalId
+    this.#version = request.version
+  }
+
+  /** Resolves when the coordinator has answered for every partition. Undefined: it was not asked. */
+  get answered(): Promise<unknown> | undefined {
+    return this.#answers.length === 0 ? undefined : Promise.all(this.#answers)
+  }
+
+  of(partition: Partition): ProduceJoin | undefined {
+    return this.#joins.get(partition)
+  }
+
+  /** Asks the coordinator, unless the batch's transaction is open in the partition. The calls of one turn share one RPC. */
+  begin(partition: Partition, batch: Uint8Array): void {
+    const producerId = header.producerIdAt(batch, 0)
+    const producerEpoch = header.producerEpochAt(batch, 0)
+    const isValid = Number.isSafeInteger(producerId) && producerId >= 0 && producerEpoch >= 0
+    if (!isValid || this.#joins.has(partition)) return
+    const guard = partition.transactions.beginJoin({ producerId, producerEpoch })
+    if (guard === undefined) return
+    this.#joins.set(partition, UNANSWERED)
+    const joined = this.#port.join({
+      ...{ transactionalId: this.#transactionalId, producerId, producerEpoch },
+      ...{ topic: partition.topic, partition: partition.index },
+      verifyOnly: this.#version < IMPLICIT_JOIN_SINCE,
+    })
+    const answered = joined.then((result) => {
+      const join: ProduceJoin =
+        result.kind === 'joined'
+          ? { kind: 'joined', guard, position: result.position }
+          : this.#refusalOf(result.errorCode)
+      this.#joins.set(partition, join)
+    })
+    this.#answers.push(answered)
+  }
+
+  #refusalOf(error: ErrorCode): ProduceJoin {
+    if (error === ErrorCode.COORDINATOR_NOT_AVAILABLE) return UNANSWERED
+    if (error !== ErrorCode.TRANSACTION_ABORTABLE) return { kind: 'refused', error, message: null }
+    return {
+      kind: 'refused',
+      error: this.#version >= ABORTABLE_SINCE ? error : ErrorCode.INVALID_TXN_STATE,
+      message: 'the partition is not part of an ongoing transaction: abort the transaction',
+    }
+  }
+}

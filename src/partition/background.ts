@@ -1,0 +1,18 @@
+// Helpers for the work that a partition does in the background: rebuilding state from its log, and saving it.
+
+import type { Limiter } from '../env/limiter.ts'
+
+/** For work that reads megabytes of a log. */
+export function runLimited<Result>(limiter: Limiter, work: () => Promise<Result>): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    limiter.run(() => {
+      work()
+        .then(resolve, reject)
+        .finally(() => limiter.release())
+    })
+  })
+}
+
+export function errorText(error: unknown): string {
+  return error instanceof Error ? (error.stack ?? error.message) : String(error)
+}

@@ -1,0 +1,323 @@
+// Keeps a replica's list of aborted transactions up to date with its log (decision 0037). The list is a function of the local batches
+// alone, and follows the log apart from the producer state: after an install, that state begins at a snapshot above the first batch.
+//
+// Invariant: while loaded, every aborted transaction with a batch from the local start up to the log end is listed.
+
+import { assert } from '../../base/assert.ts'
+import { asOffset, type Offset } from '../../base/brand.ts'
+import { NO_EPOCH } from '../../base/epoch-table.ts'
+import type { Position } from '../../base/position.ts'
+import type { Clock, Logger } from '../../env/env.ts'
+import type { Limiter } from '../../env/limiter.ts'
+import * as header from '../../records/batch-header.ts'
+import { isOfTransactionAt, markerAt } from '../../records/markers.ts'
+import type { AbortedRange } from '../../replicated/older-records.ts'
+import type { ReplicatedLog } from '../../replicated/replicated-log.ts'
+import { StoreError } from '../../storage/store.ts'
+import { errorText, runLimited } from '../background.ts'
+import type { ProducerTracker } from '../producer-tracker.ts'
+import { readOrSkip } from '../saved-producers.ts'
+import {
+  type AbortedCheckpoint,
+  decodeAbortedCheckpoint,
+  encodeAbortedCheckpoint,
+} from './aborted-checkpoint.ts'
+import { AbortedList, type AbortedListImage } from './aborted-list.ts'
+
+/** A restart scans at most about this much of a log that has transactions. */
+const CHECKPOINT_BYTES = 32 * 1024 * 1024
+const CHECKPOINT_BATCHES = 20_000
+/** For a partition that is idle or closes, less than this is not worth a checkpoint. */
+const IDLE_CHECKPOINT_BYTES = 256 * 1024
+const LOAD_RETRY_MS = 1_000
+
+export interface AbortedIndexOptions {
+  readonly log: ReplicatedLog
+  readonly producers: Pick<ProducerTracker, 'inStep' | 'state'>
+  readonly clock: Clock
+  readonly logger: Logger
+  /** Bounds how many partitions of a node scan their logs at once. */
+  readonly rebuilds: Limiter
+  readonly onLoaded: () => void
+}
+
+export class AbortedIndex {
+  readonly #options: AbortedIndexOptions
+  readonly #log: ReplicatedLog
+  #status: 'unloaded' | 'loading' | 'loaded' | 'closed' = 'unloaded'
+  /** Replaced by every load, which thereby cancels the work that belongs to the previous one. */
+  #list: AbortedList
+  /** By producer id, the first local offset of its open transaction, ascending. */
+  #open = new Map<number, Offset>()
+  /** The list covers the log up to here, exclusive. */
+  #next = asOffset(0)
+  /** Of the index files, when the list was loaded. */
+  #generation = 0
+  #loading: Promise<void> = Promise.resolve()
+  /** By the monotonic clock. */
+  #failedAtMs: number | undefined
+  /** A log without transactions gets no files. */
+  #isUsed = false
+  #isSaveDue = false
+  /** Taken at the log end, and written once that is committed. */
+  #pending: (AbortedCheckpoint & AbortedListImage) | undefined
+  #isSaving = false
+  #bytesSinceSave = 0
+  #batchesSinceSave = 0
+  #bytesWhenChecked = 0
+
+  constructor(options: AbortedIndexOptions) {
+    this.#options = options
+    this.#log = options.log
+    this.#list = new AbortedList(options.log.txnIndex)
+  }
+
+  get isLoaded(): boolean {
+    return this.#status === 'loaded' && this.#generation === this.#log.txnIndex.generation
+  }
+
+  get hasFailed(): boolean {
+    return this.#failedAtMs !== undefined
+  }
+
+  /** Of the transactions that have a local batch and no local marker. */
+  get firstOpenOffset(): Offset | undefined {
+    return this.#open.values().next().value
+  }
+
+  /** Starts a load if one is needed and possible. Resolves when none is under way. */
+  load(): Promise<void> {
+    if (this.#status === 'loaded' && !this.isLoaded) this.#reset()
+    const { producers, clock, rebuilds, logger } = this.#options
+    const mayRetry = clock.monotonicMs() - (this.#failedAtMs ?? -Infinity) >= LOAD_RETRY_MS
+    if (this.#status !== 'unloaded' || !mayRetry) return this.#loading
+    if (this.#log.logEnd.offset <= this.#log.localStart) return this.#loadEmpty([])
+    if (!producers.inStep) return this.#loading
+    const { ledger } = producers.state
+    if (ledger.lastMarkerOffset < 0) return this.#loadEmpty([...ledger.allOpen()])
+    this.#status = 'loading'
+    const list = this.#list
+    this.#loading = runLimited(rebuilds, () => this.#rebuild(list)).catch((error: unknown) => {
+      if (list !== this.#list) return
+      this.#reset()
+      this.#failedAtMs = clock.monotonicMs()
+      logger.error('the aborted index could not be rebuilt from the log', {
+        error: errorText(error),
+      })
+    })
+    return this.#loading
+  }
+
+  /** Those that overlap the offsets from `from` up to, but excluding, `to`. Fails with StoreError if the index does not cover them. */
+  search(from: Offset, to: Offset): readonly AbortedRange[] | Promise<readonly AbortedRange[]> {
+    const list = this.#list
+    this.#checkCovers(list, from, to)
+    const found = list.search(from, to)
+    if (!(found instanceof Promise)) return found
+    return found.catch((error: unknown) => {
+      // The log start may have passed the file, which is then deleted.
+      this.#checkCovers(list, from, to)
+      this.#options.logger.warn('the aborted index is rebuilt', { error: errorText(error) })
+      void this.#log.txnIndex.discard()
+      void this.load()
+      throw error
+    })
+  }
+
+  onAppended(batches: Uint8Array): void {
+    // A load reads up to the log end, so it finds what arrives meanwhile.
+    if (this.#status === 'loaded') this.#observe(batches)
+  }
+
+  onTruncated(to: Position): void {
+    const isIntact = this.#status === 'loaded' && this.#next <= to.offset && to.epoch !== NO_EPOCH
+    if (isIntact || this.#status === 'closed') return
+    this.#reset()
+    void this.load()
+  }
+
+  onCommitted(): void {
+    if (this.#pending !== undefined || this.#isSaveDue) this.#save()
+  }
+
+  /** Compaction has left no abort marker below `end` but those at the offsets `kept`, which are ascending. */
+  onCompacted(end: Offset, kept: readonly Offset[]): void {
+    if (!this.isLoaded || !this.#isUsed) return
+    let next = 0
+    this.#list.drop(({ base, lastMarker }) => {
+      while ((kept[next] ?? Infinity) < base) next++
+      return lastMarker < end && (kept[next] ?? Infinity) > lastMarker
+    })
+    // Also because a checkpoint below a removed marker is of no use.
+    this.#isSaveDue = true
+    this.#save()
+  }
+
+  /** To be called now and then: deletes what the local start has passed, and saves an idle partition's index. */
+  maintain(): void {
+    void this.load()
+    if (!this.isLoaded || !this.#isUsed) return
+    const { localStart } = this.#log
+    const bytes = this.#bytesSinceSave
+    const isIdle = bytes === this.#bytesWhenChecked && bytes >= IDLE_CHECKPOINT_BYTES
+    this.#bytesWhenChecked = bytes
+    const hasDropped = this.#list.drop(({ lastMarker }) => lastMarker < localStart)
+    this.#isSaveDue ||= hasDropped || isIdle
+    this.#save()
+  }
+
+  /** Queues a last checkpoint if one is worth it. The log must still be open. */
+  close(): void {
+    if (this.isLoaded && this.#isUsed) {
+      this.#isSaveDue ||= this.#bytesSinceSave >= IDLE_CHECKPOINT_BYTES
+      this.#save()
+    }
+    this.#reset()
+    this.#status = 'closed'
+  }
+
+  #checkCovers(list: AbortedList, from: Offset, to: Offset): void {
+    const isCurrent = this.isLoaded && list === this.#list
+    if (isCurrent && from >= this.#log.localStart && to <= this.#next) return
+    const range = `offsets ${from} to ${to} of ${this.#log.id}`
+    throw new StoreError('not-local', `the aborted index does not cover ${range}`)
+  }
+
+  #reset(): void {
+    this.#status = 'unloaded'
+    this.#list = new AbortedList(this.#log.txnIndex)
+    this.#open = new Map()
+    this.#failedAtMs = undefined
+    this.#pending = undefined
+    this.#isUsed = false
+    this.#isSaveDue = false
+    this.#bytesSinceSave = 0
+    this.#batchesSinceSave = 0
+  }
+
+  /** For a log without a marker. */
+  #loadEmpty(open: readonly Pick<AbortedRange, 'producerId' | 'firstOffset'>[]): Promise<void> {
+    for (const { producerId, firstOffset } of open) this.#open.set(producerId, firstOffset)
+    this.#next = this.#log.logEnd.offset
+    this.#generation = this.#log.txnIndex.generation
+    this.#finishLoad()
+    return Promise.resolve()
+  }
+
+  #finishLoad(): void {
+    this.#status = 'loaded'
+    this.#failedAtMs = undefined
+    this.#options.onLoaded()
+  }
+
+  async #rebuild(list: AbortedList): Promise<void> {
+    const log = this.#log
+    if (list !== this.#list) return
+    this.#generation = log.txnIndex.generation
+    const { tombstonesRemovedBelow } = log
+    const checkpoint = await this.#restore(list)
+    if (list !== this.#list) return
+    this.#isUsed = true
+    this.#isSaveDue = checkpoint === undefined
+    this.#open = new Map(checkpoint?.open)
+    this.#next = checkpoint?.at.offset ?? asOffset(0)
+    while (this.#next < log.logEnd.offset) {
+      // The markers of what is open may be gone with the records below the local start.
+      if (this.#next < log.localStart) this.#open.clear()
+      const from = asOffset(Math.max(this.#next, log.localStart))
+      const read = await readOrSkip(log, from, log.logEnd.offset)
+      if (list !== this.#list) return
+      if (read === undefined) continue
+      assert(read.next > from || from === log.logEnd.offset, () => `nothing to read at ${from}`)
+      for (const bytes of read.chunks) this.#observe(bytes)
+      this.#next = read.next
+      this.#save()
+    }
+    const isCurrent = this.#generation === log.txnIndex.generation
+    if (isCurrent && tombstonesRemovedBelow === log.tombstonesRemovedBelow)
+      return this.#finishLoad()
+    // A repair or a compaction changed the bytes under the scan.
+    this.#reset()
+    void this.load()
+  }
+
+  async #restore(list: AbortedList): Promise<AbortedCheckpoint | undefined> {
+    const log = this.#log
+    const bytes = await log.txnIndex.readCheckpoint()
+    const checkpoint = bytes === undefined ? undefined : decodeAbortedCheckpoint(bytes)
+    if (checkpoint === undefined) return undefined
+    const { at, open, files } = checkpoint
+    if (!log.epochs.holds(at, log.logEnd.offset) || at.offset < log.localStart) return undefined
+    // A scan from there could miss a removed marker, and take that producer's next transaction for part of the open one.
+    if (open.size > 0 && at.offset < log.tombstonesRemovedBelow) return undefined
+    return (await list.restore(files)) ? checkpoint : undefined
+  }
+
+  #observe(batches: Uint8Array): void {
+    let last = 0
+    for (let at = 0; at < batches.length; at += header.batchBytesAt(batches, at)) {
+      if (isOfTransactionAt(batches, at)) this.#observeTransactional(batches, at)
+      this.#batchesSinceSave++
+      last = at
+    }
+    this.#next = header.nextOffsetAt(batches, last)
+    this.#bytesSinceSave += batches.length
+    if (!this.#isUsed) return
+    this.#isSaveDue ||=
+      this.#bytesSinceSave >= CHECKPOINT_BYTES || this.#batchesSinceSave >= CHECKPOINT_BATCHES
+  }
+
+  #observeTransactional(batches: Uint8Array, at: number): void {
+    // Without a first checkpoint, a restart would scan the whole log.
+    this.#isSaveDue ||= !this.#isUsed
+    this.#isUsed = true
+    const producerId = header.producerIdAt(batches, at)
+    const offset = header.baseOffsetAt(batches, at)
+    const firstOffset = this.#open.get(producerId)
+    if (!header.isControlAt(batches, at)) {
+      if (firstOffset === undefined) this.#open.set(producerId, offset)
+      return
+    }
+    const marker = markerAt(batches, at)
+    if (marker === undefined || firstOffset === undefined) return
+    this.#open.delete(producerId)
+    if (marker.committed) return
+    const lastStableOffset = this.firstOpenOffset ?? asOffset(offset + 1)
+    this.#list.add({ producerId, firstOffset, lastOffset: offset, lastStableOffset })
+  }
+
+  /** Only committed entries are written, so no truncation invalidates a file. */
+  #save(): void {
+    const log = this.#log
+    if (this.#isSaving) return
+    if (this.#pending === undefined && this.#isSaveDue && this.#next > log.logStart) {
+      const at = { epoch: log.epochs.epochAt(asOffset(this.#next - 1)), offset: this.#next }
+      this.#pending = { at, open: new Map(this.#open), ...this.#list.image() }
+      this.#isSaveDue = false
+      this.#bytesSinceSave = 0
+      this.#batchesSinceSave = 0
+    }
+    const image = this.#pending
+    if (image === undefined || image.at.offset > log.highWatermark) return
+    this.#pending = undefined
+    this.#isSaving = true
+    void this.#write(this.#list, image)
+  }
+
+  async #write(list: AbortedList, image: AbortedCheckpoint & AbortedListImage): Promise<void> {
+    try {
+      const isSaved = await this.#log.txnIndex.save({
+        generation: this.#generation,
+        changed: image.changed,
+        kept: image.files.map(({ base }) => base),
+        checkpoint: encodeAbortedCheckpoint(image),
+      })
+      if (isSaved) list.markSaved(image)
+    } catch (error) {
+      this.#options.logger.error('the aborted index could not be saved', {
+        error: errorText(error),
+      })
+    }
+    this.#isSaving = false
+  }
+}

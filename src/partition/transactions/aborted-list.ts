@@ -1,0 +1,176 @@
+// The aborted transactions of one replica, in the order of their markers. They are kept in `.txnindex` files of a bounded size; memory
+// holds a summary of each, the entries that are not saved yet, and the files that were read last.
+
+import { assert } from '../../base/assert.ts'
+import { asOffset, type Offset } from '../../base/brand.ts'
+import { crc32c } from '../../base/crc32c.ts'
+import { StoreError, type TxnIndexStore, type TxnIndexUpdate } from '../../storage/store.ts'
+import {
+  putTxnIndexEntry,
+  searchTxnIndex,
+  TXNINDEX_ENTRY_BYTES,
+  type TxnIndexEntry,
+} from '../../storage/txnindex-format.ts'
+import type { TxnIndexSummary } from './aborted-checkpoint.ts'
+
+export const TXNINDEX_ENTRIES_MAX = 4096
+const FILE_BYTES_MAX = TXNINDEX_ENTRIES_MAX * TXNINDEX_ENTRY_BYTES
+const CACHED_FILES_MAX = 2
+
+interface IndexFile extends TxnIndexSummary {
+  /** At least `length` bytes. Present while the file can grow or is not saved. */
+  buffer: Uint8Array | undefined
+}
+
+/** The list at one moment, to be saved later. */
+export interface AbortedListImage {
+  readonly files: readonly TxnIndexSummary[]
+  readonly changed: TxnIndexUpdate['changed']
+}
+
+export class AbortedList {
+  readonly #store: Pick<TxnIndexStore, 'readFile'>
+  /** All but the last are full. */
+  #files: IndexFile[] = []
+  /** By base offset, how much of each file that is in memory is on disk too. */
+  readonly #savedBytes = new Map<Offset, number>()
+  /** Least recently read first. */
+  readonly #cache = new Map<IndexFile, Uint8Array>()
+
+  constructor(store: Pick<TxnIndexStore, 'readFile'>) {
+    this.#store = store
+  }
+
+  /** False if the last file, which is still appended to, is missing or corrupt. */
+  async restore(files: readonly TxnIndexSummary[]): Promise<boolean> {
+    const restored = files.map((file): IndexFile => ({ ...file, buffer: undefined }))
+    const last = restored.at(-1)
+    if (last !== undefined && last.length < FILE_BYTES_MAX) {
+      last.buffer = await this.#read(last)
+      if (last.buffer === undefined) return false
+      this.#savedBytes.set(last.base, last.length)
+    }
+    this.#files = restored
+    return true
+  }
+
+  add(entry: TxnIndexEntry): void {
+    const { firstOffset, lastOffset, lastStableOffset } = entry
+    let file = this.#files.at(-1)
+    if (file === undefined || file.length === FILE_BYTES_MAX) {
+      file = {
+        ...{ base: lastOffset, lastMarker: lastOffset, firstOffsetMin: firstOffset },
+        ...{ lastStableOffset, length: 0, crc: 0, buffer: new Uint8Array(0) },
+      }
+      this.#files.push(file)
+    }
+    assert(file.buffer !== undefined, 'an index file that can grow is in memory')
+    const end = file.length + TXNINDEX_ENTRY_BYTES
+    if (end > file.buffer.length) {
+      const grown = new Uint8Array(Math.min(2 * end, FILE_BYTES_MAX))
+      grown.set(file.buffer)
+      file.buffer = grown
+    }
+    putTxnIndexEntry(file.buffer, file.length, entry)
+    file.crc = crc32c(file.buffer.subarray(file.length, end), file.crc)
+    file.length = end
+    file.lastMarker = lastOffset
+    file.firstOffsetMin = asOffset(Math.min(file.firstOffsetMin, firstOffset))
+    file.lastStableOffset = lastStableOffset
+  }
+
+  /** Those that overlap the offsets from `from` up to, but excluding, `to`. Rejects with StoreError `corrupt` for a bad file. */
+  search(from: Offset, to: Offset): TxnIndexEntry[] | Promise<TxnIndexEntry[]> {
+    const found: TxnIndexEntry[][] = []
+    const files = this.#overlapping(from, to)
+    for (const file of files) {
+      const bytes = this.#inMemory(file)
+      if (bytes === undefined) return this.#searchOnDisk(files, from, to)
+      found.push(searchTxnIndex(bytes, from, to))
+    }
+    return found.flat()
+  }
+
+  /** Forgets whole files. True if there was one. */
+  drop(isObsolete: (file: Readonly<TxnIndexSummary>) => boolean): boolean {
+    const obsolete = new Set(this.#files.filter(isObsolete))
+    if (obsolete.size === 0) return false
+    this.#files = this.#files.filter((file) => !obsolete.has(file))
+    for (const file of obsolete) {
+      this.#cache.delete(file)
+      this.#savedBytes.delete(file.base)
+    }
+    return true
+  }
+
+  image(): AbortedListImage {
+    const changed = this.#files.flatMap(({ base, buffer, length }) =>
+      buffer === undefined || this.#savedBytes.get(base) === length
+        ? []
+        : [{ base, bytes: buffer.subarray(0, length) }],
+    )
+    return { files: this.#files.map((file) => ({ ...file })), changed }
+  }
+
+  /** The image is on disk, so its full files leave memory. */
+  markSaved({ changed }: AbortedListImage): void {
+    for (const { base, bytes } of changed) {
+      const file = this.#files.findLast((one) => one.base === base)
+      if (file === undefined) continue
+      this.#savedBytes.set(base, bytes.length)
+      if (bytes.length < FILE_BYTES_MAX) continue
+      file.buffer = undefined
+      this.#savedBytes.delete(base)
+    }
+  }
+
+  #overlapping(from: Offset, to: Offset): IndexFile[] {
+    let low = 0
+    let high = this.#files.length
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (this.#files[middle]!.lastMarker < from) low = middle + 1
+      else high = middle
+    }
+    const files: IndexFile[] = []
+    for (let i = low; i < this.#files.length; i++) {
+      const file = this.#files[i]!
+      if (file.firstOffsetMin < to) files.push(file)
+      if (file.lastStableOffset >= to) break
+    }
+    return files
+  }
+
+  #inMemory(file: IndexFile): Uint8Array | undefined {
+    return file.buffer?.subarray(0, file.length) ?? this.#cache.get(file)
+  }
+
+  async #searchOnDisk(
+    files: readonly IndexFile[],
+    from: Offset,
+    to: Offset,
+  ): Promise<TxnIndexEntry[]> {
+    const found: TxnIndexEntry[][] = []
+    for (const file of files) {
+      found.push(searchTxnIndex(this.#inMemory(file) ?? (await this.#load(file)), from, to))
+    }
+    return found.flat()
+  }
+
+  async #load(file: IndexFile): Promise<Uint8Array> {
+    const bytes = await this.#read(file)
+    if (bytes === undefined) {
+      throw new StoreError('corrupt', `the .txnindex file ${file.base} is missing or corrupt`)
+    }
+    this.#cache.set(file, bytes)
+    for (const oldest of this.#cache.keys()) {
+      if (this.#cache.size > CACHED_FILES_MAX) this.#cache.delete(oldest)
+    }
+    return bytes
+  }
+
+  async #read({ base, length, crc }: TxnIndexSummary): Promise<Uint8Array | undefined> {
+    const bytes = (await this.#store.readFile(base))?.subarray(0, length)
+    return bytes?.length === length && crc32c(bytes) === crc ? bytes : undefined
+  }
+}

@@ -1,0 +1,49 @@
+// Tells which of the batches that were read belong to aborted transactions.
+
+import * as header from '../../records/batch-header.ts'
+import type { AbortedRange } from '../../replicated/older-records.ts'
+
+export class AbortedSet {
+  readonly #byProducer: ReadonlyMap<number, readonly AbortedRange[]>
+
+  constructor(aborted: readonly AbortedRange[]) {
+    this.#byProducer = Map.groupBy(aborted, ({ producerId }) => producerId)
+  }
+
+  /** The aborted transaction whose records the batch at `at` holds, or held. */
+  of(bytes: Uint8Array, at: number): AbortedRange | undefined {
+    if (!header.isTransactionalAt(bytes, at) || header.isControlAt(bytes, at)) return undefined
+    const offset = header.baseOffsetAt(bytes, at)
+    const ranges = this.#byProducer.get(header.producerIdAt(bytes, at)) ?? []
+    // One producer's transactions follow one another.
+    let low = 0
+    let high = ranges.length
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (ranges[middle]!.lastOffset < offset) low = middle + 1
+      else high = middle
+    }
+    const range = ranges[low]
+    return range !== undefined && range.firstOffset <= offset ? range : undefined
+  }
+}
+
+/**
+ * Those of the transactions that have a batch in the chunks, by first offset. Compaction may have removed the marker of any other, and a
+ * consumer that never meets the marker would discard that producer's later, committed records.
+ */
+export function abortedAmong(
+  aborted: readonly AbortedRange[],
+  chunks: readonly Uint8Array[],
+): readonly AbortedRange[] {
+  if (aborted.length === 0) return aborted
+  const set = new AbortedSet(aborted)
+  const present = new Set<AbortedRange>()
+  for (const chunk of chunks) {
+    for (const at of header.batchesIn(chunk)) {
+      const range = set.of(chunk, at)
+      if (range !== undefined) present.add(range)
+    }
+  }
+  return [...present].toSorted((a, b) => a.firstOffset - b.firstOffset)
+}

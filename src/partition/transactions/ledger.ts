@@ -1,0 +1,143 @@
+// The transactions of one partition that hold back its last stable offset (LSO): those without a marker, and those whose marker may be
+// uncommitted. Pure, and part of the producer state, which follows the log (law R9).
+
+import { asOffset, type Offset } from '../../base/brand.ts'
+
+export const NO_MARKER = asOffset(-1)
+
+export interface OpenTransaction {
+  readonly producerId: number
+  producerEpoch: number
+  readonly firstOffset: Offset
+  /** Of its last record so far. */
+  lastOffset: Offset
+  /** Milliseconds since 1970, on this node, when its first batch arrived. */
+  readonly startedMs: number
+}
+
+export interface EndingTransaction {
+  readonly firstOffset: Offset
+  readonly markerOffset: Offset
+}
+
+export interface LedgerImage {
+  /** Ascending by first offset. */
+  readonly open: readonly OpenTransaction[]
+  readonly ending: readonly EndingTransaction[]
+  readonly lastMarkerOffset: Offset
+  readonly recordsEnd: Offset
+}
+
+export class TransactionLedger {
+  /** By producer id, ascending by first offset. */
+  readonly #open = new Map<number, OpenTransaction>()
+  /** Ascending in both offsets: a transaction that lies within a later one never decides the LSO, and is left out. */
+  #ending: EndingTransaction[] = []
+  #lastMarkerOffset = NO_MARKER
+  #recordsEnd = asOffset(0)
+
+  /** The log never had a transaction. */
+  get isUnused(): boolean {
+    return this.#lastMarkerOffset === NO_MARKER && this.#open.size === 0
+  }
+
+  get lastMarkerOffset(): Offset {
+    return this.#lastMarkerOffset
+  }
+
+  /** From here on, the log has only markers and the records of aborted or open transactions. */
+  get recordsEnd(): Offset {
+    return this.#recordsEnd
+  }
+
+  get openCount(): number {
+    return this.#open.size
+  }
+
+  get oldestOpen(): Readonly<OpenTransaction> | undefined {
+    return this.#open.size === 0 ? undefined : this.#open.values().next().value
+  }
+
+  openOf(producerId: number): Readonly<OpenTransaction> | undefined {
+    return this.#open.get(producerId)
+  }
+
+  allOpen(): Iterable<Readonly<OpenTransaction>> {
+    return this.#open.values()
+  }
+
+  /** Only markers below the high watermark count. The caller bounds the result by the log start offset. */
+  lastStableOffset(highWatermark: Offset): Offset {
+    this.markCommitted(highWatermark)
+    const open = this.oldestOpen?.firstOffset ?? highWatermark
+    const ending = this.#ending[0]?.firstOffset ?? highWatermark
+    return asOffset(Math.min(open, ending, highWatermark))
+  }
+
+  markCommitted(highWatermark: Offset): void {
+    const [first] = this.#ending
+    if (first === undefined || first.markerOffset >= highWatermark) return
+    this.#ending = this.#ending.filter(({ markerOffset }) => markerOffset >= highWatermark)
+  }
+
+  /** Records that consumers receive reach up to `end`. */
+  addRecords(end: Offset): void {
+    if (end > this.#recordsEnd) this.#recordsEnd = end
+  }
+
+  /** `batch`: the transaction as it would be if it began with the batch. */
+  addBatch(batch: OpenTransaction): void {
+    const open = this.#open.get(batch.producerId)
+    if (open === undefined) {
+      this.#open.set(batch.producerId, batch)
+      return
+    }
+    open.producerEpoch = batch.producerEpoch
+    open.lastOffset = batch.lastOffset
+  }
+
+  addMarker(
+    { producerId, committed }: { readonly producerId: number; readonly committed: boolean },
+    markerOffset: Offset,
+  ): void {
+    this.#lastMarkerOffset = markerOffset
+    const open = this.#open.get(producerId)
+    if (open === undefined) return
+    this.#open.delete(producerId)
+    if (committed) this.addRecords(asOffset(open.lastOffset + 1))
+    const { firstOffset } = open
+    while ((this.#ending.at(-1)?.firstOffset ?? -1) >= firstOffset) this.#ending.pop()
+    this.#ending.push({ firstOffset, markerOffset })
+  }
+
+  /** For transactions that are known to have ended at or after `offset`, with markers that compaction may have removed. */
+  endAll(offset: Offset): void {
+    for (const { lastOffset } of this.#open.values()) {
+      this.addRecords(asOffset(lastOffset + 1))
+      this.#lastMarkerOffset = offset
+    }
+    this.#open.clear()
+  }
+
+  image(): LedgerImage {
+    return {
+      open: [...this.#open.values()],
+      ending: this.#ending,
+      lastMarkerOffset: this.#lastMarkerOffset,
+      recordsEnd: this.#recordsEnd,
+    }
+  }
+
+  restore({ open, ending, lastMarkerOffset, recordsEnd }: LedgerImage): void {
+    this.#open.clear()
+    for (const transaction of open) this.#open.set(transaction.producerId, { ...transaction })
+    this.#ending = [...ending]
+    this.#lastMarkerOffset = lastMarkerOffset
+    this.#recordsEnd = recordsEnd
+  }
+}
+
+/** Of a log that had no transaction below `end`. */
+export function emptyLedger(end: Offset): LedgerImage {
+  return { open: [], ending: [], lastMarkerOffset: NO_MARKER, recordsEnd: end }
+}

@@ -1,0 +1,252 @@
+// A partition's part in transactions, on its leader: which batch may begin one, and which marker may end one. The epoch rules are those
+// of Kafka's `ProducerAppendInfo`. Version 1 keeps one producer epoch over many transactions, so joins and markers are also ordered by
+// their positions in the coordinator's log; those are known only for the present leader epoch.
+
+import { assert } from '../../base/assert.ts'
+import type { LeaderEpoch, Offset } from '../../base/brand.ts'
+import { Level } from '../../base/format-level.ts'
+import type { Clock, Logger } from '../../env/env.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import * as header from '../../records/batch-header.ts'
+import { buildMarker, type EndTransactionMarker } from '../../records/markers.ts'
+import type { AppendResult, ReplicatedLog } from '../../replicated/replicated-log.ts'
+import {
+  type CoordinatorPosition,
+  isPositionBelow,
+  type TransactionMarker,
+  type TransactionParticipant,
+  type UnendedTransaction,
+} from '../../replicated/transaction-ports.ts'
+import type {
+  JoinGuard,
+  ProducerAtEpoch,
+  TransactionalAppender,
+  TransactionalRefusal,
+  VerifiedJoin,
+} from '../../replicated/transactional-appends.ts'
+import { commitErrorCode, rejectionErrorCode } from '../errors.ts'
+import { checkLeader } from '../leader-check.ts'
+import type { ProducerTracker } from '../producer-tracker.ts'
+import type { OpenTransaction } from './ledger.ts'
+
+const PRODUCER_EPOCH_MAX = 0x7fff
+/** Of a marker that no coordinator decided: it voids every join that is under way. */
+const AFTER_ALL_JOINS: CoordinatorPosition = { coordinatorEpoch: Infinity, offset: Infinity }
+/** Orders of expired producers are swept once there are this many more than twice the producers. */
+const SWEEP_SLACK = 64
+
+export const LEVEL_REQUIRED = `transactions need feature level ${Level.TRANSACTIONS}; run "chronik cluster upgrade"`
+
+/** What this leader has seen of one producer: its latest join, and the markers since. */
+interface ProducerOrder {
+  readonly join: CoordinatorPosition | undefined
+  /** The highest position among those markers, and the log offset of the last of them. */
+  readonly marker: { readonly position: CoordinatorPosition; readonly offset: Offset } | undefined
+}
+
+export interface ParticipantOptions {
+  readonly log: ReplicatedLog
+  readonly producers: ProducerTracker
+  readonly clock: Clock
+  readonly logger: Logger
+  /** Of this node's data directory. */
+  readonly formatLevel: () => number
+  readonly isRestoring: () => boolean
+}
+
+export class PartitionTransactions implements TransactionParticipant, TransactionalAppender {
+  readonly #options: ParticipantOptions
+  readonly #log: ReplicatedLog
+  readonly #producers: ProducerTracker
+  /** By producer id. */
+  #orders: Map<number, ProducerOrder> | undefined
+  #ordersEpoch: LeaderEpoch | undefined
+
+  constructor(options: ParticipantOptions) {
+    this.#options = options
+    this.#log = options.log
+    this.#producers = options.producers
+  }
+
+  /** The data directory has the feature level. */
+  get isEnabled(): boolean {
+    return this.#options.formatLevel() >= Level.TRANSACTIONS
+  }
+
+  beginJoin({ producerId, producerEpoch }: ProducerAtEpoch): JoinGuard | undefined {
+    if (this.#unavailable() !== ErrorCode.NONE) return undefined
+    const { state } = this.#producers
+    if (producerEpoch < (state.get(producerId)?.producerEpoch ?? -1)) return undefined
+    if (state.ledger.openOf(producerId)?.producerEpoch === producerEpoch) return undefined
+    const { role, logEnd } = this.#log
+    return { producerId, producerEpoch, leaderEpoch: role.epoch, logEndOffset: logEnd.offset }
+  }
+
+  /** Undefined: the transactional batch may be appended, in this same turn. */
+  admit(batch: Uint8Array, join: VerifiedJoin | undefined): TransactionalRefusal | undefined {
+    if (!this.isEnabled) return refusal(ErrorCode.NOT_ENOUGH_REPLICAS, LEVEL_REQUIRED)
+    const unavailable = this.#unavailable()
+    if (unavailable !== ErrorCode.NONE) {
+      return refusal(unavailable, 'this node is not the leader, or is still loading producer state')
+    }
+    const { state } = this.#producers
+    const producerId = header.producerIdAt(batch, 0)
+    const producerEpoch = header.producerEpochAt(batch, 0)
+    const current = state.get(producerId)?.producerEpoch ?? -1
+    if (producerEpoch < current) {
+      const message = `producer ${producerId} sent epoch ${producerEpoch}, but its current epoch is ${current}`
+      return refusal(ErrorCode.INVALID_PRODUCER_EPOCH, message)
+    }
+    const open = state.ledger.openOf(producerId)
+    if (open?.producerEpoch === producerEpoch) return undefined
+    if (join === undefined || !this.#isValid(join, { producerId, producerEpoch })) {
+      const message = 'the transaction ended or the leader changed before the batch was appended'
+      return refusal(ErrorCode.NOT_ENOUGH_REPLICAS, message)
+    }
+    const failed = open === undefined ? undefined : this.#abortSuperseded(open)
+    if (failed === undefined) this.#setOrder(producerId, { join: join.position, marker: undefined })
+    return failed
+  }
+
+  appendForCoordinator(
+    batch: Uint8Array,
+    { join, ...options }: Parameters<TransactionalAppender['appendForCoordinator']>[1],
+  ): AppendResult | TransactionalRefusal {
+    assert(header.isTransactionalAt(batch, 0), 'a batch without the transactional bit')
+    return this.admit(batch, join) ?? this.#log.append(batch, options)
+  }
+
+  async writeMarker(marker: TransactionMarker): Promise<ErrorCode> {
+    if (!this.#producers.inStep) await this.#producers.settled()
+    const unavailable = this.#unavailable(marker.leaderEpoch)
+    if (unavailable !== ErrorCode.NONE) return unavailable
+    const obsolete = this.#obsolete(marker)
+    if (obsolete === ErrorCode.NONE) {
+      const { coordinatorEpoch } = marker.position
+      return this.#outcomeOf(this.#append({ ...marker, coordinatorEpoch }, marker.position))
+    }
+    // The coordinator gives the marker up, so what the refusal rests on must be committed.
+    const error = commitErrorCode(await this.#log.whenCommitted(this.#log.logEnd))
+    return error === ErrorCode.NONE ? obsolete : error
+  }
+
+  unendedTransactions(): readonly UnendedTransaction[] {
+    const { role } = this.#log
+    if (role.kind !== 'leader' || !this.#producers.inStep) return []
+    return Array.from(this.#producers.state.ledger.allOpen(), (open) => {
+      const { producerId, producerEpoch, firstOffset, lastOffset } = open
+      const endOffset = lastOffset + 1
+      return { producerId, producerEpoch, firstOffset, endOffset, leaderEpoch: role.epoch }
+    })
+  }
+
+  /** Refused if the transaction has grown since it was listed: the new batch may belong to the producer's next transaction. */
+  async abortOrphan(listed: UnendedTransaction): Promise<ErrorCode> {
+    const unavailable = this.#unavailable(listed.leaderEpoch)
+    if (unavailable !== ErrorCode.NONE) return unavailable
+    const open = this.#producers.state.ledger.openOf(listed.producerId)
+    const isSame =
+      open?.producerEpoch === listed.producerEpoch &&
+      open.firstOffset === listed.firstOffset &&
+      open.lastOffset + 1 === listed.endOffset
+    return isSame ? this.#outcomeOf(this.#abort(open)) : ErrorCode.INVALID_TXN_STATE
+  }
+
+  /** Every error that it returns is retriable. */
+  #unavailable(leaderEpoch = -1): ErrorCode {
+    const notLeader = checkLeader(this.#log.role, leaderEpoch)
+    if (notLeader !== ErrorCode.NONE) return notLeader
+    if (!this.#producers.inStep) return ErrorCode.NOT_LEADER_OR_FOLLOWER
+    // A marker would take an offset that the restore needs.
+    const isBlocked = !this.isEnabled || this.#options.isRestoring()
+    return isBlocked ? ErrorCode.NOT_ENOUGH_REPLICAS : ErrorCode.NONE
+  }
+
+  /** The marker of the producer's previous transaction often arrives while a join waits, and does not void it. */
+  #isValid({ guard, position }: VerifiedJoin, producer: ProducerAtEpoch): boolean {
+    const isOfBatch =
+      guard.producerId === producer.producerId && guard.producerEpoch === producer.producerEpoch
+    if (!isOfBatch || guard.leaderEpoch !== this.#log.role.epoch) return false
+    const { join, marker } = this.#orderOf(producer.producerId) ?? {}
+    if (join !== undefined && isPositionBelow(position, join)) return false
+    if (marker === undefined || marker.offset < guard.logEndOffset) return true
+    return isPositionBelow(marker.position, position)
+  }
+
+  #obsolete(marker: TransactionMarker): ErrorCode {
+    const { producerId, producerEpoch, position } = marker
+    const { state } = this.#producers
+    const entry = state.get(producerId)
+    if (entry === undefined) return ErrorCode.NONE
+    if (producerEpoch < entry.producerEpoch) return ErrorCode.INVALID_PRODUCER_EPOCH
+    // In version 2, what is open in the marker's own epoch is the next transaction.
+    const isNextOpen =
+      marker.transactionVersion === 2 &&
+      producerEpoch < PRODUCER_EPOCH_MAX &&
+      state.ledger.openOf(producerId)?.producerEpoch === producerEpoch
+    if (isNextOpen) return ErrorCode.INVALID_PRODUCER_EPOCH
+    const join = this.#orderOf(producerId)?.join
+    const isFenced =
+      position.coordinatorEpoch < (entry.marker?.coordinatorEpoch ?? -1) ||
+      (join !== undefined && isPositionBelow(position, join))
+    return isFenced ? ErrorCode.TRANSACTION_COORDINATOR_FENCED : ErrorCode.NONE
+  }
+
+  /** The coordinator has verified a later epoch, so it no longer holds this transaction. The new one must not adopt its records. */
+  #abortSuperseded(open: Readonly<OpenTransaction>): TransactionalRefusal | undefined {
+    const { producerId, producerEpoch, firstOffset } = open
+    const result = this.#abort(open)
+    if (result.kind === 'rejected') {
+      const message = 'an orphaned transaction of this producer could not be aborted yet'
+      return refusal(rejectionErrorCode(result.reason), message)
+    }
+    this.#options.logger.warn('an orphaned transaction was aborted: its producer began another', {
+      ...{ producerId, producerEpoch, firstOffset },
+    })
+    return undefined
+  }
+
+  /** The marker fences neither the producer nor a coordinator. */
+  #abort({ producerId, producerEpoch }: ProducerAtEpoch): AppendResult {
+    const coordinatorEpoch = this.#producers.state.get(producerId)?.marker?.coordinatorEpoch ?? 0
+    const marker = { producerId, producerEpoch, coordinatorEpoch, committed: false }
+    return this.#append(marker, AFTER_ALL_JOINS)
+  }
+
+  #append(marker: EndTransactionMarker, position: CoordinatorPosition): AppendResult {
+    const result = this.#log.append(buildMarker(marker, this.#options.clock.nowMs()))
+    if (result.kind === 'rejected') return result
+    const { join, marker: earlier } = this.#orderOf(marker.producerId) ?? {}
+    const isLate = earlier !== undefined && isPositionBelow(position, earlier.position)
+    const highest = isLate ? earlier.position : position
+    this.#setOrder(marker.producerId, {
+      join,
+      marker: { position: highest, offset: result.baseOffset },
+    })
+    return result
+  }
+
+  async #outcomeOf(result: AppendResult): Promise<ErrorCode> {
+    if (result.kind === 'rejected') return rejectionErrorCode(result.reason)
+    return commitErrorCode(await this.#log.whenCommitted(result.end))
+  }
+
+  #orderOf(producerId: number): ProducerOrder | undefined {
+    return this.#ordersEpoch === this.#log.role.epoch ? this.#orders?.get(producerId) : undefined
+  }
+
+  #setOrder(producerId: number, order: ProducerOrder): void {
+    const { epoch } = this.#log.role
+    if (this.#orders === undefined || this.#ordersEpoch !== epoch) this.#orders = new Map()
+    this.#ordersEpoch = epoch
+    const { state } = this.#producers
+    if (this.#orders.size > 2 * state.size + SWEEP_SLACK) {
+      for (const id of this.#orders.keys()) if (state.get(id) === undefined) this.#orders.delete(id)
+    }
+    this.#orders.set(producerId, order)
+  }
+}
+
+function refusal(error: ErrorCode, message: string): TransactionalRefusal {
+  return { kind: 'refused', error, message }
+}

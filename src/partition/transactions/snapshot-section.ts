@@ -1,0 +1,85 @@
+// The part of a producer snapshot (version 3) that describes transactions.
+//
+//   for each producer, in order: int8 (0 no marker, 1 a marker, 2 a marker and an unknown sequence) · unless 0: int64 offset ·
+//   int32 coordinator epoch
+//   int64 offset of the last marker · int64 end of the records ·
+//   uint32 count × (int64 producer id · int32 epoch · int64 first offset · int64 last offset · int64 started ms) of those that are open ·
+//   uint32 count × (int64 first offset · int64 marker offset) of those whose marker may be uncommitted
+
+import { asOffset, type Offset } from '../../base/brand.ts'
+import { ByteReader, ByteWriter, FormatError } from '../../storage/byte-io.ts'
+import type { ProducerEntry } from '../producer-state.ts'
+import type { EndingTransaction, LedgerImage, OpenTransaction } from './ledger.ts'
+
+const WITHOUT_MARKER = 0
+const WITH_MARKER = 1
+const WITH_UNKNOWN_SEQUENCE = 2
+
+export function encodeTransactions(
+  entries: readonly ProducerEntry[],
+  ledger: LedgerImage,
+): Uint8Array {
+  const out = new ByteWriter()
+  for (const { marker } of entries) {
+    if (marker === undefined) {
+      out.u8(WITHOUT_MARKER)
+      continue
+    }
+    out.u8(marker.isSequenceUnknown ? WITH_UNKNOWN_SEQUENCE : WITH_MARKER)
+    out.i64(marker.offset)
+    out.i32(marker.coordinatorEpoch)
+  }
+  out.i64(ledger.lastMarkerOffset)
+  out.i64(ledger.recordsEnd)
+  out.u32(ledger.open.length)
+  for (const open of ledger.open) {
+    out.i64(open.producerId)
+    out.i32(open.producerEpoch)
+    out.i64(open.firstOffset)
+    out.i64(open.lastOffset)
+    out.i64(Math.floor(open.startedMs))
+  }
+  out.u32(ledger.ending.length)
+  for (const { firstOffset, markerOffset } of ledger.ending) {
+    out.i64(firstOffset)
+    out.i64(markerOffset)
+  }
+  return out.view()
+}
+
+/** Also gives the entries their markers. Undefined if the bytes are not such a section. */
+export function decodeTransactions(
+  bytes: Uint8Array,
+  entries: readonly ProducerEntry[],
+): LedgerImage | undefined {
+  const input = new ByteReader(bytes)
+  const offset = (): Offset => asOffset(input.i64())
+  try {
+    for (const entry of entries) {
+      const kind = input.u8()
+      if (kind === WITHOUT_MARKER) continue
+      const isSequenceUnknown = kind === WITH_UNKNOWN_SEQUENCE
+      entry.marker = { offset: offset(), coordinatorEpoch: input.i32(), isSequenceUnknown }
+    }
+    const lastMarkerOffset = offset()
+    const recordsEnd = offset()
+    const open: OpenTransaction[] = []
+    for (let left = input.u32(); left > 0; left--) {
+      open.push({
+        producerId: input.i64(),
+        producerEpoch: input.i32(),
+        firstOffset: offset(),
+        lastOffset: offset(),
+        startedMs: input.i64(),
+      })
+    }
+    const ending: EndingTransaction[] = []
+    for (let left = input.u32(); left > 0; left--) {
+      ending.push({ firstOffset: offset(), markerOffset: offset() })
+    }
+    return input.remaining === 0 ? { open, ending, lastMarkerOffset, recordsEnd } : undefined
+  } catch (error) {
+    if (error instanceof FormatError) return undefined
+    throw error
+  }
+}

@@ -1,0 +1,56 @@
+// Counts the offsets for which a `read_committed` consumer receives no record: markers and aborted records. Lag leaves them out, so
+// that a group that has read everything has none.
+
+import { asOffset, type Offset } from '../../base/brand.ts'
+import * as header from '../../records/batch-header.ts'
+import type { ReplicatedLog } from '../../replicated/replicated-log.ts'
+import { StoreError } from '../../storage/store.ts'
+import type { StableRecords } from './stable-records.ts'
+import { AbortedSet } from './aborted-set.ts'
+import type { TransactionLedger } from './ledger.ts'
+
+/** A larger lag is not worth a read: it may include markers. */
+const EXACT_OFFSETS_MAX = 1_000
+const READ_BYTES_MAX = 256 * 1024
+
+export interface CountedLog {
+  readonly log: Pick<ReplicatedLog, 'localStart' | 'read'>
+  readonly stable: Pick<StableRecords, 'lastStableOffset' | 'abortedIn'>
+  readonly ledger: Pick<TransactionLedger, 'isUnused' | 'recordsEnd'>
+}
+
+/** Never too many. Those after the last record are always counted, and those before it if the range is small and on this disk. */
+export async function countUndelivered(of: CountedLog, from: Offset, to: Offset): Promise<number> {
+  const { log, stable, ledger } = of
+  const end = Math.min(to, stable.lastStableOffset ?? from)
+  if (ledger.isUnused || from >= end) return 0
+  const recordsEnd = asOffset(Math.max(from, Math.min(ledger.recordsEnd, end)))
+  const trailing = end - recordsEnd
+  if (recordsEnd - from > EXACT_OFFSETS_MAX || from < log.localStart) return trailing
+  try {
+    return trailing + (await countByReading(of, from, recordsEnd))
+  } catch (error) {
+    // The lag is then an upper bound, as a large one is.
+    if (error instanceof StoreError) return trailing
+    throw error
+  }
+}
+
+async function countByReading({ log, stable }: CountedLog, from: Offset, to: Offset) {
+  let count = 0
+  for (let next = from, budget = READ_BYTES_MAX; next < to && budget > 0;) {
+    const stored = await log.read({ from: next, below: to, maxBytes: budget })
+    if (stored.bytes === 0) break
+    const aborted = new AbortedSet(await stable.abortedIn(next, stored.next))
+    for (const chunk of stored.chunks) {
+      for (const at of header.batchesIn(chunk)) {
+        if (!header.isControlAt(chunk, at) && aborted.of(chunk, at) === undefined) continue
+        count += header.nextOffsetAt(chunk, at) - Math.max(from, header.baseOffsetAt(chunk, at))
+      }
+    }
+    stored.release?.()
+    budget -= stored.bytes
+    next = stored.next
+  }
+  return count
+}
