@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { RETIRED_PRODUCER_IDS_FROM } from '../base/producer-id-leap.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { isPositionBelow } from '../replicated/transaction-ports.ts'
+import { unpackPartitions } from './partition-set.ts'
 import { coordinatorRig } from './testing/coordinator-rig.ts'
 
 const { NONE, NOT_LEADER_OR_FOLLOWER, COORDINATOR_NOT_AVAILABLE, INVALID_TXN_STATE } = ErrorCode
@@ -16,10 +17,10 @@ test('a commit is answered before its markers, and the offsets get theirs last',
   await time.advance(300)
   assert.deepEqual([await stateOf(), offsets.markers], ['PrepareCommit', []])
   const described = await now(coordinator.describe('t'))
-  assert.deepEqual(typeof described === 'object' && [...described.partitions.keys()], [
-    'offsets',
-    'a',
-  ])
+  assert.deepEqual(
+    typeof described === 'object' && unpackPartitions(described.partitions).map(([topic]) => topic),
+    ['offsets', 'a'],
+  )
   assert.equal((await now(commit(producer))).errorCode, NONE)
   a.markerError = NONE
   await time.advance(50)

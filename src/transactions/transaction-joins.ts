@@ -7,10 +7,10 @@ import type {
   TransactionJoinPort,
   TransactionJoinResult,
 } from '../replicated/transaction-ports.ts'
+import { packPartitions } from './partition-set.ts'
 import type { BatchedRpcs, SendItem } from './rpc/batched-rpc.ts'
 import { JOIN_RPC, type JoinRpcResult } from './rpc/messages.ts'
 import type { TransactionCluster } from './transaction-cluster.ts'
-import { partitionsByTopic } from './transaction-metadata.ts'
 import { isValidTransactionalId } from './transaction-records.ts'
 import type { TransactionShard } from './transaction-shard.ts'
 import type { TransitionResult } from './transition-queue.ts'
@@ -68,7 +68,7 @@ export class TransactionJoins implements TransactionJoinPort {
     )
     for (const group of byProducer.values()) {
       const { transactionalId, producerId, producerEpoch } = group[0]!
-      const partitions = partitionsByTopic(group)
+      const partitions = packPartitions(group.map(({ topic, partition }) => [topic, [partition]]))
       const result = this.#onShard(transactionalId, (shard) =>
         shard.add(transactionalId, { producerId, producerEpoch, partitions, clientVersion: 2 }),
       )

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ProtocolError } from '../protocol/errors.ts'
+import { packPartitions } from './partition-set.ts'
 import {
   decodeTransactionRecord,
   encodeTransactionRecord,
@@ -24,7 +25,7 @@ const RECORD: TransactionRecord = {
     ...{ state: 'PrepareCommit', producerId: 7, producerEpoch: 32_767, lastProducerEpoch: 32_766 },
     ...{ previousProducerId: 3, nextProducerId: 9, clientVersion: 2 },
     ...{ timeoutMs: 60_000, startMs: 1_000, updatedMs: 2_000 },
-    partitions: new Map([['a', [0, 5]]]),
+    partitions: packPartitions([['a', [0, 5]]]),
   },
 }
 

@@ -3,11 +3,8 @@
 import { ProtocolError } from '../protocol/errors.ts'
 import { decodeVersioned, encodeVersioned, peekVersion } from '../protocol/message.ts'
 import { transactionLogKey, transactionLogValue } from '../protocol/persisted/transaction-log.ts'
-import {
-  NO_TRANSACTION_PARTITIONS,
-  STORED_TRANSACTION_STATES,
-  type TransactionMetadata,
-} from './transaction-metadata.ts'
+import { isPackableTopic, packPartitions, unpackPartitions } from './partition-set.ts'
+import { STORED_TRANSACTION_STATES, type TransactionMetadata } from './transaction-metadata.ts'
 
 export interface TransactionRecord {
   readonly transactionalId: string
@@ -44,7 +41,10 @@ export function encodeTransactionRecord(record: TransactionRecord): KeyAndValue 
     transactionPartitions:
       metadata.state === 'Empty'
         ? null
-        : Array.from(metadata.partitions, ([topic, partitionIds]) => ({ topic, partitionIds })),
+        : unpackPartitions(metadata.partitions).map(([topic, partitionIds]) => ({
+            topic,
+            partitionIds,
+          })),
     transactionLastUpdateTimestampMs: metadata.updatedMs,
     transactionStartTimestampMs: metadata.startMs,
     clientTransactionVersion: metadata.clientVersion,
@@ -66,6 +66,9 @@ export function decodeTransactionRecord(record: KeyAndValue): TransactionRecord 
     throw new ProtocolError('the producer id or epoch is negative')
   }
   const topics = value.transactionPartitions ?? []
+  if (!topics.every(({ topic }) => isPackableTopic(topic))) {
+    throw new ProtocolError('a topic name is invalid')
+  }
   const metadata: TransactionMetadata = {
     state,
     producerId: value.producerId,
@@ -74,10 +77,7 @@ export function decodeTransactionRecord(record: KeyAndValue): TransactionRecord 
     nextProducerId: value.nextProducerId,
     lastProducerEpoch: value.lastProducerEpoch,
     timeoutMs: value.transactionTimeoutMs,
-    partitions:
-      topics.length === 0
-        ? NO_TRANSACTION_PARTITIONS
-        : new Map(topics.map(({ topic, partitionIds }) => [topic, partitionIds])),
+    partitions: packPartitions(topics.map(({ topic, partitionIds }) => [topic, partitionIds])),
     startMs: value.transactionStartTimestampMs,
     updatedMs: value.transactionLastUpdateTimestampMs,
     clientVersion: value.clientTransactionVersion >= 2 ? 2 : 0,

@@ -11,13 +11,9 @@ import { CoordinatorShard } from '../replicated/coordinator-shard.ts'
 import type { ReplicatedLog } from '../replicated/replicated-log.ts'
 import { shortened } from '../security/audit.ts'
 import type { MarkerRound, MarkerSender } from './marker-sender.ts'
+import { packPartitions, unpackPartitions } from './partition-set.ts'
 import type { RetryClock } from './retry-clock.ts'
-import {
-  isPrepared,
-  isUnfinished,
-  partitionsByTopic,
-  type TransactionMetadata,
-} from './transaction-metadata.ts'
+import { isPrepared, isUnfinished, type TransactionMetadata } from './transaction-metadata.ts'
 import type { TransactionCounts, TransactionMetrics } from './transaction-metrics.ts'
 import {
   decodeTransactionRecord,
@@ -137,7 +133,11 @@ export class TransactionShard {
     const metadata = this.#table.get(id)?.metadata
     const round = this.#rounds.get(id)
     if (metadata === undefined || round === undefined) return metadata
-    return { ...metadata, partitions: partitionsByTopic(round.remaining) }
+    const remaining = Array.from(
+      round.remaining,
+      ({ topic, partition }) => [topic, [partition]] as const,
+    )
+    return { ...metadata, partitions: packPartitions(remaining) }
   }
 
   init(id: string, request: InitTransactions): Promise<TransitionResult> {
@@ -260,7 +260,7 @@ export class TransactionShard {
   async #complete({ transactionalId, metadata, offset }: TransactionRow): Promise<void> {
     const { env, markers, retries, metrics } = this.#options
     const startedMs = env.clock.monotonicMs()
-    const targets = [...metadata.partitions].flatMap(([topic, indexes]) =>
+    const targets = unpackPartitions(metadata.partitions).flatMap(([topic, indexes]) =>
       indexes.map((partition) => ({ topic, partition })),
     )
     const round: MarkerRound = {

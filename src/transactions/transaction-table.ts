@@ -61,8 +61,10 @@ export class TransactionTable {
 
   /** Returns the id's new row; undefined for a tombstone. */
   apply(record: TransactionRecord, offset: number): TransactionRow | undefined {
-    const { transactionalId, metadata } = record
-    const before = this.#rows.get(transactionalId)
+    const { metadata } = record
+    const before = this.#rows.get(record.transactionalId)
+    // The map keeps the string that it has as a key, so the row shares that one.
+    const { transactionalId } = before ?? record
     this.#lastOffset = offset
     if (before !== undefined) {
       this.#unfinished.delete(before.metadata.producerId)

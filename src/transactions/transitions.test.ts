@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { errorName } from '../protocol/error-codes.ts'
+import { packPartitions } from './partition-set.ts'
 import type { ProducerIdAndEpoch, TransactionMetadata } from './transaction-metadata.ts'
 import { decodeTransactionRecord, encodeTransactionRecord } from './transaction-records.ts'
 import {
@@ -25,7 +26,11 @@ class Machine {
   init = (expected?: ProducerIdAndEpoch) =>
     this.#step((context) => decideInit(this.current, { timeoutMs: 9, expected }, context))
   add = (producer: ProducerIdAndEpoch) => {
-    const request = { ...producer, partitions: new Map([['a', [0]]]), clientVersion: 0 } as const
+    const request = {
+      ...producer,
+      partitions: packPartitions([['a', [0]]]),
+      clientVersion: 0,
+    } as const
     return this.#step(() => decideAdd(this.current, request, { nowMs: 1, partitionsMax: 9 }))
   }
   verify = (producer: ProducerIdAndEpoch, topic = 'a') =>

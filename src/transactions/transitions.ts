@@ -4,13 +4,16 @@ import { assert } from '../base/assert.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import {
   countPartitions,
-  includesPartition,
+  EMPTY_PARTITION_SET,
+  hasPartition,
+  packPartitions,
+  type PartitionSet,
+  unpackPartitions,
+} from './partition-set.ts'
+import {
   isPrepared,
-  NO_TRANSACTION_PARTITIONS,
   type ProducerIdAndEpoch,
   type TransactionMetadata,
-  type TransactionPartitions,
-  unionOfPartitions,
 } from './transaction-metadata.ts'
 
 /** The last epoch that a producer gets. The one above it, the largest int16, is left for the markers that fence this one. */
@@ -71,7 +74,7 @@ export function decideInit(
       nextProducerId: -1,
       lastProducerEpoch: current === undefined ? -1 : (expected?.producerEpoch ?? -1),
       timeoutMs,
-      partitions: NO_TRANSACTION_PARTITIONS,
+      partitions: EMPTY_PARTITION_SET,
       startMs: -1,
       updatedMs: nowMs,
       clientVersion: current?.clientVersion ?? 0,
@@ -99,7 +102,7 @@ export function decideInit(
 }
 
 export interface AddPartitions extends ProducerIdAndEpoch {
-  readonly partitions: TransactionPartitions
+  readonly partitions: PartitionSet
   readonly clientVersion: 0 | 2
 }
 
@@ -112,10 +115,11 @@ export function decideAdd(
   if (current !== undefined && isPrepared(current)) return WAIT
   if (current === undefined || !isCurrent(current, request)) return notCurrent(current, request)
   const isOngoing = current.state === 'Ongoing'
-  const partitions = unionOfPartitions(current.partitions, request.partitions)
-  const count = countPartitions(partitions)
-  if (isOngoing && count === countPartitions(current.partitions)) return respondWith(ErrorCode.NONE)
-  if (count > partitionsMax) return respondWith(ErrorCode.POLICY_VIOLATION)
+  const partitions = packPartitions(
+    [current.partitions, request.partitions].flatMap(unpackPartitions),
+  )
+  if (isOngoing && partitions === current.partitions) return respondWith(ErrorCode.NONE)
+  if (countPartitions(partitions) > partitionsMax) return respondWith(ErrorCode.POLICY_VIOLATION)
   return write({
     ...current,
     state: 'Ongoing',
@@ -137,7 +141,8 @@ export interface ProducerInPartition extends ProducerIdAndEpoch {
 export function decideVerify(current: Current, request: ProducerInPartition): Transition {
   if (current === undefined || !isCurrent(current, request)) return notCurrent(current, request)
   const isPart =
-    current.state === 'Ongoing' && includesPartition(current, request.topic, request.partition)
+    current.state === 'Ongoing' &&
+    hasPartition(current.partitions, request.topic, request.partition)
   return respondWith(isPart ? ErrorCode.NONE : ErrorCode.TRANSACTION_ABORTABLE)
 }
 
@@ -196,7 +201,7 @@ export function decideComplete(current: TransactionMetadata, nowMs: number): Tra
     state: isCommitted(current) ? 'CompleteCommit' : 'CompleteAbort',
     previousProducerId: rotates ? current.producerId : current.previousProducerId,
     nextProducerId: -1,
-    partitions: NO_TRANSACTION_PARTITIONS,
+    partitions: EMPTY_PARTITION_SET,
     updatedMs: nowMs,
   })
 }
@@ -204,7 +209,7 @@ export function decideComplete(current: TransactionMetadata, nowMs: number): Tra
 /** Whether the coordinator will write a marker for what the producer has open in the partition. */
 export function holdsTransaction(current: TransactionMetadata, open: ProducerInPartition): boolean {
   if (current.producerId !== open.producerId) return false
-  if (!includesPartition(current, open.topic, open.partition)) return false
+  if (!hasPartition(current.partitions, open.topic, open.partition)) return false
   // Batches of an earlier epoch are not part of the Ongoing transaction, whose commit would adopt them.
   return isPrepared(current) || open.producerEpoch >= current.producerEpoch
 }

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { TRANSACTIONS_TOPIC } from '../../controller/metadata-image.ts'
+import { packPartitions } from '../../transactions/partition-set.ts'
 import type { ProducerIdAndEpoch } from '../../transactions/transaction-metadata.ts'
 import type { Rig } from './rig.ts'
 
@@ -17,7 +18,7 @@ export async function beginTransaction(
   const init = { timeoutMs: 60_000, expected: undefined }
   const { producer } = await transactions.init(transactionalId, init)
   assert.ok(producer !== undefined)
-  const add = { ...producer, partitions: new Map([[topic, [0]]]), clientVersion: 0 } as const
+  const add = { ...producer, partitions: packPartitions([[topic, [0]]]), clientVersion: 0 } as const
   assert.equal((await transactions.add(transactionalId, add, 0)).errorCode, 0)
   return producer
 }

@@ -9,6 +9,7 @@ import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { ReplicatedLogDouble } from '../../replicated/testing/double.ts'
 import { VirtualTime } from '../../replicated/testing/virtual-time.ts'
 import type { TransactionMarker, UnendedTransaction } from '../../replicated/transaction-ports.ts'
+import { packPartitions } from '../partition-set.ts'
 import type { LocalParticipant, TransactionCluster } from '../transaction-cluster.ts'
 import { TransactionCoordinator } from '../transaction-coordinator.ts'
 import type { ProducerIdAndEpoch } from '../transaction-metadata.ts'
@@ -106,7 +107,7 @@ export async function coordinatorRig(configTexts: Readonly<Record<string, string
   const init = (id = 't', timeoutMs = 1_000) =>
     coordinator.init(id, { timeoutMs, expected: undefined })
   const add = (producer: ProducerIdAndEpoch, names: readonly string[], connectedAtMs = 0) => {
-    const partitions = new Map(names.map((name) => [name, [0]]))
+    const partitions = packPartitions(names.map((name) => [name, [0]]))
     return coordinator.add('t', { ...producer, partitions, clientVersion: 0 }, connectedAtMs)
   }
   /** A new producer of the id `t`, with a transaction in these topics. */

@@ -5,6 +5,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { addOffsetsToTxn } from '../../../protocol/messages/add-offsets-to-txn.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
+import { packPartitions } from '../../../transactions/partition-set.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
@@ -43,7 +44,7 @@ export class AddOffsetsToTxnHandler implements ApiHandler<Request, Response> {
     }
     const found = await groups.findCoordinator(groupId)
     if (found.errorCode !== ErrorCode.NONE) return found.errorCode
-    const partitions = new Map([[OFFSETS_TOPIC, [found.partition]]])
+    const partitions = packPartitions([[OFFSETS_TOPIC, [found.partition]]])
     const add = { producerId, producerEpoch, partitions, clientVersion: 0 } as const
     return (await transactions.add(transactionalId, add, context.connectedAtMs)).errorCode
   }

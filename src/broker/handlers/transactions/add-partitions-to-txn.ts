@@ -5,7 +5,7 @@ import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { addPartitionsToTxn } from '../../../protocol/messages/add-partitions-to-txn.ts'
 import { allowsOnCluster, quietly } from '../../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
-import { partitionsByTopic } from '../../../transactions/transaction-metadata.ts'
+import { packPartitions } from '../../../transactions/partition-set.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
@@ -74,7 +74,7 @@ export class AddPartitionsToTxnHandler implements ApiHandler<Request, Response> 
       return (topic, partition) => problemOf(topic, partition) || ErrorCode.OPERATION_NOT_ATTEMPTED
     }
     if (asked.verifyOnly) return this.#verify(asked)
-    const partitions = partitionsByTopic(distinctPartitions(asked).values())
+    const partitions = packPartitions(topics.map((topic) => [topic.name, topic.partitions]))
     const add = { producerId, producerEpoch, partitions, clientVersion: 0 } as const
     const { errorCode } = await transactions.add(transactionalId, add, context.connectedAtMs)
     return () => errorCode

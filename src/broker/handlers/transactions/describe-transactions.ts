@@ -5,6 +5,7 @@ import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { describeTransactions } from '../../../protocol/messages/describe-transactions.ts'
 import { quietly } from '../../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
+import { unpackPartitions } from '../../../transactions/partition-set.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
@@ -54,12 +55,14 @@ export class DescribeTransactionsHandler implements ApiHandler<Request, Response
       transactionStartTimeMs: metadata.startMs,
       producerId: metadata.producerId,
       producerEpoch: metadata.producerEpoch,
-      topics: Array.from(metadata.partitions, ([topic, partitions]) => ({
-        topic,
-        partitions,
-      })).filter(({ topic }) =>
-        quietly(authorizer).allows(context, describe, AclResource.topic, topic),
-      ),
+      topics: unpackPartitions(metadata.partitions)
+        .map(([topic, partitions]) => ({
+          topic,
+          partitions,
+        }))
+        .filter(({ topic }) =>
+          quietly(authorizer).allows(context, describe, AclResource.topic, topic),
+        ),
     }
   }
 }

@@ -1,0 +1,49 @@
+// The partitions of a transaction, packed into one string: ` orders,0,5, ledger,1,`. Every replica of `__transaction_state` keeps a set
+// for each open transaction, and as a Map of arrays it would take more memory than all the rest of the id's state.
+
+import { assert } from '../base/assert.ts'
+import type { Brand } from '../base/brand.ts'
+
+export type PartitionSet = Brand<string, 'PartitionSet'>
+
+/** Topic names with their partition indexes. */
+type PartitionsByTopic = Iterable<readonly [topic: string, indexes: readonly number[]]>
+
+export const EMPTY_PARTITION_SET = '' as PartitionSet
+
+/** No valid topic name has a space or a comma. */
+export function isPackableTopic(topic: string): boolean {
+  return topic !== '' && !/[ ,]/.test(topic)
+}
+
+/** Topics and partitions may be named more than once. */
+export function packPartitions(partitions: PartitionsByTopic): PartitionSet {
+  const byTopic = new Map<string, Set<number>>()
+  for (const [topic, indexes] of partitions) {
+    assert(indexes.length === 0 || isPackableTopic(topic), 'a transaction names an invalid topic')
+    for (const index of indexes)
+      byTopic.set(topic, (byTopic.get(topic) ?? new Set<number>()).add(index))
+  }
+  // `join` gives a flat string, which keeps none of its parts alive.
+  const parts = [...byTopic].flatMap(([topic, indexes]) => [` ${topic}`, ...indexes])
+  return [...parts, ''].join(',') as PartitionSet
+}
+
+export function unpackPartitions(set: PartitionSet): [topic: string, indexes: number[]][] {
+  const [, ...topics] = set.split(' ')
+  return topics.map((text) => {
+    const [topic = '', ...indexes] = text.slice(0, -1).split(',')
+    return [topic, indexes.map(Number)]
+  })
+}
+
+export function hasPartition(set: PartitionSet, topic: string, partition: number): boolean {
+  const from = isPackableTopic(topic) ? set.indexOf(` ${topic},`) : -1
+  if (from === -1) return false
+  const to = set.indexOf(' ', from + 1)
+  return set.slice(from, to === -1 ? undefined : to).includes(`,${partition},`)
+}
+
+export function countPartitions(set: PartitionSet): number {
+  return unpackPartitions(set).reduce((count, [, indexes]) => count + indexes.length, 0)
+}
