@@ -96,9 +96,14 @@ export interface ServedApi {
 /** What a connection says of itself with each request. */
 export interface RequestOrigin extends Pick<
   RequestContext,
-  'principal' | 'listener' | 'clientHost' | 'login' | 'keepsComing' | 'onConnectionClosed'
+  | 'principal'
+  | 'listener'
+  | 'clientHost'
+  | 'connectedAtMs'
+  | 'login'
+  | 'keepsComing'
+  | 'onConnectionClosed'
 > {
-  readonly connectedAtMs?: number
   /** Called when a request that was not accepted at its start is accepted, ahead of its answer. */
   readonly onAccepted?: (() => void) | undefined
   /** When the request was here, by the monotonic clock. */
@@ -300,7 +305,7 @@ export class Dispatcher {
       clientHost: from.clientHost,
       login: from.login,
       charge: from.limits?.charge(clientId, header.apiKey === PRODUCE_KEY ? frame.length : 0),
-      connectedAtMs: from.connectedAtMs ?? 0,
+      connectedAtMs: from.connectedAtMs,
       keepsComing: from.keepsComing,
       onConnectionClosed: from.onConnectionClosed,
     }

@@ -15,7 +15,6 @@ import {
 import { groupPartition } from '../groups/group-partition.ts'
 import type { Partition } from '../partition/partition.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { TransactionParticipant } from '../replicated/transaction-ports.ts'
 import type { LocalParticipant, TransactionCluster } from '../transactions/transaction-cluster.ts'
 import { TransactionCoordinator } from '../transactions/transaction-coordinator.ts'
 import { inRounds } from './group-metadata.ts'
@@ -88,15 +87,7 @@ function transactionCluster(parts: Parts): TransactionCluster {
   }
 }
 
-const NOT_READY: TransactionParticipant = {
-  writeMarker: async () => ErrorCode.UNSUPPORTED_VERSION,
-  unendedTransactions: () => [],
-  abortOrphan: async () => ErrorCode.INVALID_TXN_STATE,
-}
-
 function participantOf(partition: Partition): LocalParticipant {
-  const { topic, topicId, index, isRestoring, log } = partition
-  const transactions =
-    'transactions' in partition ? (partition.transactions as TransactionParticipant) : NOT_READY
+  const { topic, topicId, index, isRestoring, transactions, log } = partition
   return { topic, topicId, index, isRestoring, transactions, isLeader: log.role.kind === 'leader' }
 }

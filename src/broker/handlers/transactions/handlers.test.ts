@@ -1,0 +1,89 @@
+// What the handlers of transactions add to the coordinator: versions, ACLs of single topics, and filters.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { APIS } from '../../../protocol/apis.ts'
+import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
+import { AclResource } from '../../../security/rights.ts'
+import { accessRig } from '../../testing/access-rig.ts'
+import { beginTransaction } from '../../testing/begin-transaction.ts'
+
+test('partitions are added all or none, in the batched form with the ACLs of a producer', async (t) => {
+  const { rig, client, authorizer } = await accessRig(t)
+  await rig.createTopic('more')
+  const producer = { transactionalId: 't', ...(await beginTransaction(rig, 't', 'there')) }
+  authorizer.may = (_operation, resource, name) =>
+    resource !== AclResource.cluster && name !== 'secret'
+  const add = async (version: number, names: string[], more: object = {}): Promise<string[]> => {
+    const topics = names.map((name) => ({ name, partitions: [0] }))
+    const transactions = [{ ...producer, topics, ...more }]
+    const { resultsByTransaction } = await client.send(APIS.AddPartitionsToTxn, version, {
+      transactions,
+    })
+    return resultsByTransaction[0]!.topicResults.map(({ resultsByPartition }) =>
+      errorName(resultsByPartition[0]!.partitionErrorCode),
+    )
+  }
+  assert.deepEqual(await add(5, ['more', 'secret', 'nowhere']), [
+    ...['OPERATION_NOT_ATTEMPTED', 'TOPIC_AUTHORIZATION_FAILED', 'UNKNOWN_TOPIC_OR_PARTITION'],
+  ])
+  const verify = { verifyOnly: true }
+  assert.deepEqual(await add(5, ['there', 'more'], verify), ['NONE', 'TRANSACTION_ABORTABLE'])
+  assert.deepEqual(await add(4, ['more'], verify), ['INVALID_TXN_STATE'])
+  assert.deepEqual([await add(5, ['more']), await add(5, ['more'], verify)], [['NONE'], ['NONE']])
+
+  authorizer.may = (_operation, _resource, name) => name !== 'more'
+  const { transactionStates } = await client.send(APIS.DescribeTransactions, 0, {
+    transactionalIds: ['t'],
+  })
+  assert.deepEqual(transactionStates[0]?.topics, [{ topic: 'there', partitions: [0] }])
+})
+
+test('a fenced producer gets the error that its version knows', async (t) => {
+  const { rig, client } = await accessRig(t)
+  const zombie = { transactionalId: 't', ...(await beginTransaction(rig, 't', 'there')) }
+  const init = { transactionalId: 't', transactionTimeoutMs: 1_000 }
+  assert.equal((await client.send(APIS.InitProducerId, 0, init)).producerEpoch, 2)
+  const responses = [
+    await client.send(APIS.EndTxn, 1, { ...zombie, committed: true }),
+    await client.send(APIS.InitProducerId, 3, { ...init, ...zombie }),
+    await client.send(APIS.EndTxn, 2, { ...zombie, committed: true }),
+    await client.send(APIS.InitProducerId, 4, { ...init, ...zombie }),
+  ]
+  const { INVALID_PRODUCER_EPOCH: OLD, PRODUCER_FENCED: NEW } = ErrorCode
+  assert.deepEqual(
+    responses.map(({ errorCode }) => errorCode),
+    [OLD, OLD, NEW, NEW],
+  )
+})
+
+test('an EndTxn from an older connection closes it; a client cannot write a commit marker', async (t) => {
+  const { rig, client: older } = await accessRig(t)
+  const producer = { transactionalId: 't', ...(await beginTransaction(rig, 't', 'there')) }
+  await older.send(APIS.DescribeTransactions, 0, { transactionalIds: [] })
+  const newer = await rig.connect()
+  const topics = [{ name: 'there', partitions: [0] }]
+  await newer.send(APIS.AddPartitionsToTxn, 4, { transactions: [{ ...producer, topics }] })
+  await assert.rejects(older.send(APIS.EndTxn, 3, { ...producer, committed: true }), /closed/)
+  const mark = async (transactionResult: boolean) => {
+    const inThere = [{ name: 'there', partitionIndexes: [0] }]
+    const markers = [{ ...producer, transactionResult, coordinatorEpoch: 0, topics: inThere }]
+    const response = await newer.send(APIS.WriteTxnMarkers, 1, { markers })
+    return errorName(response.markers[0]!.topics[0]!.partitions[0]!.errorCode)
+  }
+  assert.deepEqual([await mark(true), await mark(false)], ['INVALID_REQUEST', 'NONE'])
+})
+
+test('transactions are listed by pattern, duration and ACL', async (t) => {
+  const { rig, client, authorizer } = await accessRig(t)
+  for (const id of ['app-1', 'app-2', 'my-app-3']) await beginTransaction(rig, id, 'there')
+  authorizer.may = (_operation, _resource, name) => name !== 'app-2'
+  const list = async (filters: object) => {
+    const request = { stateFilters: [], producerIdFilters: [], ...filters }
+    const { errorCode, transactionStates } = await client.send(APIS.ListTransactions, 2, request)
+    return errorCode ? errorName(errorCode) : transactionStates.map((one) => one.transactionalId)
+  }
+  assert.deepEqual(await list({ transactionalIdPattern: 'app-.' }), ['app-1'])
+  assert.deepEqual(await list({ durationFilter: 3_600_000 }), [])
+  assert.equal(await list({ transactionalIdPattern: '(' }), 'INVALID_REGULAR_EXPRESSION')
+})
