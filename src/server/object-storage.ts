@@ -210,14 +210,10 @@ function leaseMetadata(controller: MetadataView): LeaseMetadata {
 
 /** Of topics that are tiered no longer, what is in the bucket is still trimmed, until there is nothing. */
 function* copied(partitions: Broker['partitions'], tiers: MetadataTiers) {
-  for (const { topic, log, isTiered, config } of partitions.all()) {
+  for (const partition of partitions.all()) {
+    const { topic, log, isTiered, config } = partition
     if (!isTiered && tiers.stateOf(log.id) === undefined) continue
-    const transactions = {
-      get lastStableOffset() {
-        return log.highWatermark
-      },
-      abortedIn: () => [],
-    }
-    yield { topic, log, transactions, copies: isTiered && !config['remote.log.copy.disable'] }
+    const copies = isTiered && !config['remote.log.copy.disable']
+    yield { topic, log, transactions: partition, copies }
   }
 }

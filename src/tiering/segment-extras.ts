@@ -6,7 +6,7 @@ import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
 import type { Snapshot } from '../storage/store.ts'
-import { ABORTED_ENTRY_BYTES } from './aborted-index.ts'
+import { TXNINDEX_ENTRY_BYTES } from '../storage/txnindex-format.ts'
 import { FieldError, type JsonFields } from './json-fields.ts'
 import { crc32cHex, type ObjectFormat, readJsonObject } from './json-objects.ts'
 import type { TieredSegment } from './manifest.ts'
@@ -67,7 +67,7 @@ export function decodeExtras(bytes: Uint8Array, name: string): SegmentExtras {
 /** As `decodeExtras`, and fails with `corrupt` unless the object lists as many aborted transactions as the manifest says. */
 export function decodeExtrasOf(segment: TieredSegment, bytes: Uint8Array): SegmentExtras {
   const extras = decodeExtras(bytes, segment.extras)
-  const listed = extras.abortedIndex.length / ABORTED_ENTRY_BYTES
+  const listed = extras.abortedIndex.length / TXNINDEX_ENTRY_BYTES
   const expected = segment.aborted?.transactions ?? 0
   if (listed === expected) return extras
   throw new ObjectStoreError(
