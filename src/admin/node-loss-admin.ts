@@ -27,6 +27,8 @@ export interface LossAdminOptions {
   /** Of the metadata log. */
   readonly voters: readonly Voter[]
   readonly losses: LossAcceptance
+  /** A loss may have taken a marker or a coordinator's state, and left a transaction open that nobody will end. */
+  readonly checkOrphans: () => void
 }
 
 interface Leaderless extends PartitionName {
@@ -104,6 +106,7 @@ class NodeLossAdmin implements LossAdmin {
       }
     }
     if (done.length > 0) {
+      this.#options.checkOrphans()
       log.warn(
         'an operator accepted data loss in partitions that lost a majority of their replicas',
         {

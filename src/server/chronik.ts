@@ -175,6 +175,8 @@ export class Chronik {
 interface Known {
   metadata?: MetadataView
   http?: AdminHttp
+  /** Resolves once the broker's partitions are open. */
+  readonly broker: PromiseWithResolvers<Broker>
 }
 
 async function startParts(options: ChronikOptions, closing: Closing): Promise<Parts> {
@@ -185,7 +187,7 @@ async function startParts(options: ChronikOptions, closing: Closing): Promise<Pa
   const startConfig = resolveBrokerConfigs({ staticBroker: given })
   const world = options.env ?? (await realEnv())
   const trail = auditTrail(startConfig, { nodeId, metrics, clock: world.clock })
-  const known: Known = {}
+  const known: Known = { broker: Promise.withResolvers() }
   const { env, events } = watched({ ...world, log: trail.watch(world.log) }, options, known)
   declareProcessMetrics(metrics, env)
   closing.add('loop watch', watchLoop(metrics, env))
@@ -230,10 +232,8 @@ async function startParts(options: ChronikOptions, closing: Closing): Promise<Pa
   })
   const olderRecordsOf = objects && ((of: ReplicatedLog) => objects.recordsOf(of))
   const shared = { env, nodeId, host, controller, groups, metrics, authorizer, olderRecordsOf }
-  const broker = newBroker(options, certificates.listeners, {
-    ...shared,
-    calls: node.cluster.calls,
-  })
+  const { calls } = node.cluster
+  const broker = newBroker(options, certificates.listeners, { ...shared, calls })
   closing.add('broker', () => broker.close())
   declareClusterMetrics(metrics, {
     ...{ nodeId, host, controller, groups },
@@ -241,6 +241,7 @@ async function startParts(options: ChronikOptions, closing: Closing): Promise<Pa
     cluster: node.cluster,
   })
   await broker.open()
+  known.broker.resolve(broker)
   const cleaner = objects?.serve(broker)
   const bound = advertise(listeners, await broker.bind())
   await register(controller, env, {
@@ -259,7 +260,7 @@ async function startParts(options: ChronikOptions, closing: Closing): Promise<Pa
   const admin = clusterAdmin({ env, nodeId, node, suspects, controller, broker, log, moves })
   const parts = { env, nodeId, dataDir, admin, losses, controller, broker, host, metrics, events }
   const own = await ownClients({ env, nodeId, broker, cluster: node.cluster })
-  const served = { ...parts, calls: node.cluster.calls, listeners: bound, own, cleaner }
+  const served = { ...parts, calls, listeners: bound, own, cleaner }
   closing.add('audit trail', await trail.open(served))
   const held = { env, nodeId, controller, node, closing }
   const once = OnceInSync.watch(held)
@@ -284,7 +285,7 @@ async function openMetadata(
     readonly closing: Closing
     readonly http: AdminHttp
   },
-  known: { metadata?: MetadataView },
+  known: Known,
 ) {
   const { env, nodeId, store, metrics, staticConfigs, levels, closing, http } = parts
   const { node, voters, clusterId: formed, isCluster } = parts
@@ -298,7 +299,10 @@ async function openMetadata(
     voters,
     ...(formed === undefined ? {} : { clusterId: formed }),
   })
-  const losses = lossAdmin({ ...parts, log: env.log, metadata: () => known.metadata })
+  const losses = lossAdmin({
+    ...{ ...parts, log: env.log, metadata: () => known.metadata },
+    checkOrphans: () => void known.broker.promise.then((one) => one.transactions.checkOrphans()),
+  })
   await http.offer(losses)
   const local = await Controller.open({
     ...{ log, nodeId, env, staticConfigs, levels },

@@ -8,6 +8,7 @@ import { wholeNumber } from '../../base/given-values.ts'
 import { namesOf } from '../draining.ts'
 import { Failure } from '../../base/failure.ts'
 import { suggested } from '../suggestion.ts'
+import { lossWarnings } from '../loss-warnings.ts'
 import { textTable } from '../text-table.ts'
 
 interface AcceptGiven extends AdminAccess {
@@ -82,6 +83,7 @@ async function accept(
     for (const node of done.newDisks) say(`the new disk of node ${node} replaces the lost one`)
     if (done.partitions.length > 0)
       say(`back online with the remaining data: ${namesOf(done.partitions)}`)
+    for (const warning of lossWarnings(done.partitions)) say(warning)
     if (done.newDisks.length + done.partitions.length > 0)
       say(`this recovery may reveal further data loss; check again with ${overview}`)
     else if (refused.length === 0) say(NOTHING_TO_ACCEPT)
@@ -121,6 +123,8 @@ function textOf({ newDisks, partitions }: Losses): string {
       'These partitions have lost a majority of their replicas. This is the remaining data:\n\n' +
         textTable(['topic', 'partition', 'replicas'], rows),
     )
+    const warnings = lossWarnings(lost)
+    if (warnings.length > 0) parts.push(`${warnings.join('\n')}\n`)
   }
   if (others.length > 0) {
     parts.push(`These partitions have no leader for another reason:\n${whysOf(others)}\n`)

@@ -418,6 +418,9 @@ These partitions have lost a majority of their replicas. This is the remaining d
 topic  partition  replicas
 a              0  node 1 up to 214; node 2 lost; node 3 lost, fetched up to 7
 
+warning: transactions may be torn: committed in some partitions, and lost or aborted in others.
+Stop transactional producers until a minute after the recovery, or their next commit may expose aborted records
+
 These partitions have no leader for another reason:
 b-1: start node 2: nothing need be lost then
 
@@ -431,8 +434,18 @@ Nothing has been changed. To continue with the remaining data, add --yes; the re
   test('with --yes goes on with it, and fails where something is left to do first', async () => {
     const { code, said } = await run('accept-loss --yes')
     assert.equal(code, 1)
-    assert.match(said, /remaining data: a-0\nthis recovery may reveal.*\n.*b-1: start node 2/)
+    assert.match(
+      said,
+      /remaining data: a-0\nwarning: transactions may be torn.*\n.*\nthis recovery may reveal.*\n.*b-1: start node 2/,
+    )
     assert.deepEqual(accepted, [{ newDisks: [], partitions: [{ topic: 'a', partition: 0 }] }])
+  })
+
+  test('says what the loss of an internal topic means', async () => {
+    lost = { ...lost, partitions: [{ ...lost.partitions[0]!, topic: '__share_group_state' }] }
+    const { out } = await run('accept-loss')
+    assert.match(out, /^warning: __share_group_state: share groups may deliver acknowledged/m)
+    assert.doesNotMatch(out, /__transaction_state/)
   })
 
   test('new disks come first', async () => {
