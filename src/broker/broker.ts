@@ -16,6 +16,7 @@ import type { Authorizer } from '../security/authorizer.ts'
 import { asksForLogin, type SecurityProtocol } from '../security/security-protocol.ts'
 import { nodePrincipal } from '../security/principal.ts'
 import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts'
+import type { Share } from '../share/share.ts'
 import { servedApis } from './api-table.ts'
 import { ClientListener } from './client-listener.ts'
 import { ClusterView } from './cluster-view.ts'
@@ -29,6 +30,7 @@ import { LeaderBalance } from './leader-balance.ts'
 import { declarePartitionMetrics } from './partition-metrics.ts'
 import { ListenerLogins } from './login/listener-logins.ts'
 import { loginsOf } from './login/logins.ts'
+import { openShare, tellShareOfChange } from './open-share.ts'
 import { PasswordChecks } from './login/password-checks.ts'
 import { Revocations } from './login/revocations.ts'
 import { endsRestore, openTransactions } from './open-transactions.ts'
@@ -84,6 +86,7 @@ const LOG_INTERVAL_MS = 1_000
 
 export class Broker {
   readonly partitions: Partitions
+  readonly share: Share
   /** Who leads what, as this node sees it. */
   readonly cluster: ClusterView
   /** One after the other, whichever way they come. */
@@ -111,6 +114,7 @@ export class Broker {
     this.cluster = new ClusterView({ nodeId, metadata: controller, host })
     this.#services = openServices(options, this)
     this.transactions = this.#services.transactions
+    this.share = this.#services.share
     this.#balance = new LeaderBalance({ env, host, metadata: controller })
     this.#housekeeping = new Housekeeping(this.#services)
     const bytesMax = config['chronik.inflight.bytes.max']
@@ -186,6 +190,7 @@ export class Broker {
       if (change.clientQuotasChanged) this.#throttling.changed()
       // Who waits for records may have lost the right to read them: the next fetch is asked for anew.
       if (change.accessRulesChanged) this.#services.longPolls.expire()
+      tellShareOfChange(this.share, change)
       if (change.usersChanged) this.#revocations.usersChanged()
     })
     // Since this was put together there may have been some.
@@ -257,6 +262,7 @@ export class Broker {
     this.#logins.close()
     this.#revocations.close()
     this.#stopListening?.()
+    this.share.close()
     this.#housekeeping.close()
     this.#services.deadlines.close()
     this.#services.longPolls.close()
@@ -272,6 +278,7 @@ function openServices(
 ): Services {
   const { env, host, controller, groups, authorizer } = options
   const producerIds = new ProducerIds(controller)
+  const waits = { deadlines: new Deadlines(env), longPolls: new Deadlines(env) }
   return {
     env,
     authorizer,
@@ -284,8 +291,8 @@ function openServices(
     transactions: openTransactions({ ...options, partitions, producerIds }),
     partitions,
     cluster,
-    deadlines: new Deadlines(env),
-    longPolls: new Deadlines(env),
+    ...waits,
+    share: openShare({ ...options, ...waits, partitions, cluster }),
     fetchSessions: new FetchSessions({
       clock: env.clock,
       random: env.random,

@@ -39,7 +39,7 @@ function withRealNames(
 /** What would make the broker wait, answer nothing, or work for long, and is tested elsewhere. */
 function tamed(api: AnyApi, request: Values): Values {
   if (api === APIS.Produce) return { ...request, acks: -1, timeoutMs: 100 }
-  if (api === APIS.Fetch) return { ...request, maxWaitMs: 0 }
+  if (api === APIS.Fetch || api === APIS.ShareFetch) return { ...request, maxWaitMs: 0 }
   if (api === APIS.ApiVersions) return { ...request, clientSoftwareName: 'a' }
   return request
 }

@@ -8,6 +8,7 @@ import type { LogHost } from '../replicated/replicated-log.ts'
 import type { Authorizer } from '../security/authorizer.ts'
 import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts'
 import type { ClusterView } from './cluster-view.ts'
+import type { Share } from '../share/share.ts'
 import type { Deadlines } from './deadlines.ts'
 import type { FetchSessions } from './fetch-sessions.ts'
 import type { Partitions } from './partitions.ts'
@@ -30,6 +31,7 @@ export interface Services {
   readonly deadlines: Deadlines
   /** When fetches that wait for data are answered with what there is. */
   readonly longPolls: Deadlines
+  readonly share: Share
   readonly fetchSessions: FetchSessions
   readonly producerIds: ProducerIds
   readonly tokenSecrets: TokenSecrets

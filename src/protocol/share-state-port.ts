@@ -33,7 +33,7 @@ export interface ShareStateSummary extends ShareStateResult {
 export interface ShareStatePort {
   /**
    * Replaces the state with an empty one at `startOffset`, and fences the partition's leader, which loads the new state. FENCED_STATE_EPOCH
-   * where the stored state epoch is higher. A repeated call with the stored state epoch and UNSET_START_OFFSET changes nothing.
+   * where the stored state epoch is higher. A repeated call with the stored state epoch changes nothing.
    * `stateEpoch` is the group epoch, which must be raised for each reset of offsets.
    */
   initialize(
@@ -45,6 +45,13 @@ export interface ShareStatePort {
     groupId: string,
     partitions: readonly ShareTopicPartition[],
   ): Promise<ShareStateSummary[]>
-  /** Succeeds where there is no state, too. The state of deleted topics is removed without this call. */
-  delete(groupId: string, partitions: readonly ShareTopicPartition[]): Promise<ShareStateResult[]>
+  /**
+   * Succeeds where there is no state, too. FENCED_STATE_EPOCH where the stored state epoch is higher. The state of deleted topics is
+   * removed without this call.
+   */
+  delete(
+    groupId: string,
+    stateEpoch: number,
+    partitions: readonly ShareTopicPartition[],
+  ): Promise<ShareStateResult[]>
 }

@@ -237,8 +237,7 @@ async function startParts(options: ChronikOptions, closing: Closing): Promise<Pa
   closing.add('broker', () => broker.close())
   declareClusterMetrics(metrics, {
     ...{ nodeId, host, controller, groups },
-    timers: env.timers,
-    cluster: node.cluster,
+    ...{ timers: env.timers, cluster: node.cluster, share: broker.share },
   })
   await broker.open()
   known.broker.resolve(broker)

@@ -8,6 +8,7 @@ import type { GroupCoordinator } from '../../groups/group-coordinator.ts'
 import { declareGroupMetrics } from '../../groups/group-metrics.ts'
 import type { ClusterNode } from '../../cluster/cluster-node.ts'
 import type { RaftLogHost } from '../../replicated/raft-log-host.ts'
+import type { Share } from '../../share/share.ts'
 import { EndOffsets } from './end-offsets.ts'
 
 export interface ClusterParts {
@@ -17,10 +18,11 @@ export interface ClusterParts {
   readonly host: RaftLogHost
   readonly controller: MetadataView
   readonly groups: GroupCoordinator
+  readonly share: Pick<Share, 'coordinatedTopics' | 'declareMetrics'>
 }
 
 export function declareClusterMetrics(metrics: Metrics, parts: ClusterParts): void {
-  const { nodeId, host, controller, groups, cluster } = parts
+  const { nodeId, host, controller, groups, share, cluster } = parts
   metrics.read(
     'gauge',
     { name: 'chronik_controller_id', help: 'Node id of the controller; -1 if none is known' },
@@ -53,17 +55,25 @@ export function declareClusterMetrics(metrics: Metrics, parts: ClusterParts): vo
       }
     },
   )
-  const ends = new EndOffsets({ ...parts, calls: cluster.calls, topics: () => topicsRead(groups) })
+  const ends = new EndOffsets({
+    ...parts,
+    calls: cluster.calls,
+    topics: () => topicsRead(groups, share),
+  })
   metrics.beforeReading(() => ends.refresh())
   declareGroupMetrics(metrics, groups, (topic, partition) => ends.of(topic, partition))
+  share.declareMetrics(metrics, (topic, partition) => ends.of(topic, partition))
 }
 
 /** Offsets that are looked at before others have their turn. */
 const OFFSETS_PER_TURN = 2_000
 
-/** Those that groups have committed offsets of. */
-function* topicsRead(groups: GroupCoordinator): Iterable<string | Pause> {
-  const topics = new Set<string>()
+/** Those that groups have committed offsets or share state of. */
+function* topicsRead(
+  groups: GroupCoordinator,
+  share: ClusterParts['share'],
+): Iterable<string | Pause> {
+  const topics = share.coordinatedTopics()
   let seen = 0
   for (const { committed } of groups.coordinated()) {
     for (const { topic } of committed) {

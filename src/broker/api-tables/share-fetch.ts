@@ -1,7 +1,15 @@
 // The handlers of share consumers that fetch and acknowledge records (KIP-932), with the ACL operations that each needs.
 
+import { APIS } from '../../protocol/apis.ts'
+import { AclOperation } from '../../security/rights.ts'
+import { served } from '../dispatcher.ts'
+import { ShareAcknowledgeHandler, ShareFetchHandler } from '../handlers/share-fetch.ts'
 import type { Services } from '../services.ts'
 
-export function shareFetchApis(_services: Services) {
-  return {}
+export function shareFetchApis(services: Services) {
+  const needs = { each: { group: [AclOperation.read], topic: [AclOperation.read] } }
+  return {
+    ShareFetch: served(APIS.ShareFetch, new ShareFetchHandler(services), needs),
+    ShareAcknowledge: served(APIS.ShareAcknowledge, new ShareAcknowledgeHandler(services), needs),
+  }
 }

@@ -17,6 +17,8 @@ export interface AccessCase {
   /** The highest where absent. */
   readonly versions?: readonly number[]
   readonly request: object
+  /** Further fields, for an API that names topics only by id: given the id of `there`. */
+  readonly byTopicId?: (topicId: string) => object
   /** On a connection of a user who has logged in. */
   readonly asUser?: boolean
   /** The codes in the answer to who may do nothing, each once. */
@@ -45,6 +47,9 @@ const filter = {
   operation: 1,
   permissionType: 1,
 }
+const acknowledging = (acknowledgementBatches: readonly object[]) => (topicId: string) => ({
+  topics: [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches }] }],
+})
 const AS_USER = { asUser: true }
 const byName = (name: string) => ({ ...fetchRequest(name, 0).topics[0]! })
 
@@ -277,6 +282,29 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
   SaslHandshake: [{ request: { mechanism: 'PLAIN' }, refused: [ErrorCode.ILLEGAL_SASL_STATE] }],
   SaslAuthenticate: [
     { request: { authBytes: new Uint8Array(0) }, refused: [ErrorCode.ILLEGAL_SASL_STATE] },
+  ],
+  ShareFetch: [
+    {
+      request: {
+        ...{
+          groupId: 'g',
+          memberId: 'm',
+          shareSessionEpoch: 0,
+          topics: [],
+          forgottenTopicsData: [],
+        },
+        ...{ maxWaitMs: 0, minBytes: 1, maxRecords: 1, batchSize: 1 },
+      },
+      byTopicId: acknowledging([]),
+      refused: [GROUP],
+    },
+  ],
+  ShareAcknowledge: [
+    {
+      request: { groupId: 'g', memberId: 'm', shareSessionEpoch: 1, topics: [] },
+      byTopicId: acknowledging([{ firstOffset: 0, lastOffset: 0, acknowledgeTypes: [1] }]),
+      refused: [GROUP],
+    },
   ],
   DescribeQuorum: [{ request: { topics: [] }, refused: [CLUSTER] }],
   UpdateFeatures: [{ request: { featureUpdates: [], validateOnly: true }, refused: [CLUSTER] }],

@@ -1,0 +1,210 @@
+// ShareFetch and ShareAcknowledge: share consumers acquire records from a partition's leader, and say what became of them (KIP-932).
+
+import { Level } from '../../base/format-level.ts'
+import { levelOf } from '../../controller/metadata-image.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
+import type { shareAcknowledge } from '../../protocol/messages/share-acknowledge.ts'
+import type { shareFetch } from '../../protocol/messages/share-fetch.ts'
+import { ZERO_UUID } from '../../protocol/schema.ts'
+import { AclOperation, AclResource } from '../../security/rights.ts'
+import type { ShareCaller } from '../../share/fetch/share-fetch-operation.ts'
+import type { SharePartitionResult, ShareRequestResult } from '../../share/fetch/share-requests.ts'
+import { SHARE_SUCCESS, type ShareOutcome } from '../../share/ports.ts'
+import type { KnownLeader } from '../cluster-view.ts'
+import type { ApiHandler } from '../dispatcher.ts'
+import { Accepted, type Handled, type RequestContext } from '../handler.ts'
+import type { Services } from '../services.ts'
+import { PartitionShareSource } from '../share-source.ts'
+import { CurrentLeaders } from './current-leaders.ts'
+import { findPartition } from './find-partition.ts'
+
+type FetchRequest = RequestOf<typeof shareFetch>
+type FetchResponse = ResponseInputOf<typeof shareFetch> & {
+  /** Gives back the memory that holds the records. */
+  readonly release?: () => void
+}
+type AcknowledgeRequest = RequestOf<typeof shareAcknowledge>
+type AcknowledgeResponse = ResponseInputOf<typeof shareAcknowledge>
+
+interface Member {
+  readonly groupId: string
+  readonly memberId: string
+}
+
+/** Kafka's bound: the length of a UUID. */
+const MEMBER_ID_LENGTH_MAX = 36
+/** What Kafka sends for a partition that it does not redirect. */
+const NO_REDIRECT: KnownLeader = { leaderId: 0, leaderEpoch: 0 }
+
+export class ShareFetchHandler implements ApiHandler<FetchRequest, FetchResponse> {
+  readonly notes =
+    'Both acquire modes (KIP-1206) and renewals (KIP-1222) are supported. `share.partition.max.record.locks` counts ' +
+    'only unfinished records, so one slow record does not stall its partition. Offsets without records are never ' +
+    'acquired. A consumer that exceeds `consumer_byte_rate` acquires nothing until it may fetch again. See [queues](queues.md).'
+  readonly #services: Services
+
+  constructor(services: Services) {
+    this.#services = services
+  }
+
+  handle(context: RequestContext, request: FetchRequest): Handled<FetchResponse> {
+    const member = identify(this.#services, context, request)
+    if ('errorCode' in member) return refusedResponse(member)
+    const result = this.#services.share.requests.fetch(
+      { ...request, ...member },
+      callerOf(this.#services, context, member),
+    )
+    return accepted(result.then((settled) => this.#respond(context, member, settled)))
+  }
+
+  onceSent({ release }: FetchResponse): (() => void) | undefined {
+    return release
+  }
+
+  failed(_request: FetchRequest, errorCode: ErrorCode): FetchResponse {
+    return refusedResponse({ errorCode, errorMessage: null })
+  }
+
+  #respond(context: RequestContext, member: Member, result: ShareRequestResult): FetchResponse {
+    if (result.errorCode !== ErrorCode.NONE) return refusedResponse(result)
+    const leaders = new CurrentLeaders(this.#services.cluster, context)
+    const responses = byTopic(result, (one) => {
+      const { acknowledged, fetched } = one
+      const outcome = fetched?.outcome ?? SHARE_SUCCESS
+      return {
+        partitionIndex: one.partition,
+        ...outcome,
+        acknowledgeErrorCode: acknowledged.errorCode,
+        acknowledgeErrorMessage: acknowledged.errorMessage,
+        currentLeader: redirect(leaders, one, outcome),
+        records: fetched?.batches?.chunks ?? [],
+        acquiredRecords: fetched?.acquired ?? [],
+      }
+    })
+    return {
+      ...{ errorCode: ErrorCode.NONE, responses, nodeEndpoints: leaders.endpoints },
+      acquisitionLockTimeoutMs: lockTimeoutMs(this.#services, member),
+      release: () => result.partitions.forEach(({ fetched }) => fetched?.batches?.release()),
+    }
+  }
+}
+
+export class ShareAcknowledgeHandler implements ApiHandler<
+  AcknowledgeRequest,
+  AcknowledgeResponse
+> {
+  readonly notes =
+    'An acknowledgement succeeds once it is fsynced on a majority of the replicas of `__share_group_state`. After ' +
+    '`REQUEST_TIMED_OUT` it may still take effect. Any offset that the member has not locked is `INVALID_RECORD_STATE`.'
+  readonly #services: Services
+
+  constructor(services: Services) {
+    this.#services = services
+  }
+
+  handle(context: RequestContext, request: AcknowledgeRequest): Handled<AcknowledgeResponse> {
+    const member = identify(this.#services, context, request)
+    if ('errorCode' in member) return refusedResponse(member)
+    const caller = callerOf(this.#services, context, member)
+    const result = this.#services.share.requests.acknowledge({ ...request, ...member }, caller)
+    return accepted(result.then((settled) => this.#respond(context, member, settled)))
+  }
+
+  failed(_request: AcknowledgeRequest, errorCode: ErrorCode): AcknowledgeResponse {
+    return refusedResponse({ errorCode, errorMessage: null })
+  }
+
+  #respond(
+    context: RequestContext,
+    member: Member,
+    result: ShareRequestResult,
+  ): AcknowledgeResponse {
+    if (result.errorCode !== ErrorCode.NONE) return refusedResponse(result)
+    const leaders = new CurrentLeaders(this.#services.cluster, context)
+    const responses = byTopic(result, (one) => ({
+      partitionIndex: one.partition,
+      ...one.acknowledged,
+      currentLeader: redirect(leaders, one, one.acknowledged),
+    }))
+    return {
+      ...{ errorCode: ErrorCode.NONE, responses, nodeEndpoints: leaders.endpoints },
+      acquisitionLockTimeoutMs: lockTimeoutMs(this.#services, member),
+    }
+  }
+}
+
+/** The checks of the whole request, in Kafka's order. */
+function identify(
+  { controller, authorizer }: Services,
+  context: RequestContext,
+  { groupId, memberId }: AcknowledgeRequest,
+): Member | ShareOutcome {
+  if (levelOf(controller.image) < Level.SHARE_GROUPS) {
+    const errorMessage = `Share groups need feature level ${Level.SHARE_GROUPS}. Upgrade all nodes of the cluster.`
+    return { errorCode: ErrorCode.UNSUPPORTED_VERSION, errorMessage }
+  }
+  if (groupId === null)
+    return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: 'The request has no group id.' }
+  if (!authorizer.allows(context, AclOperation.read, AclResource.group, groupId)) {
+    return { errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED, errorMessage: null }
+  }
+  if (memberId === null || memberId === '' || memberId.length > MEMBER_ID_LENGTH_MAX) {
+    const errorMessage = `The member id must have 1 to ${MEMBER_ID_LENGTH_MAX} characters.`
+    return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage }
+  }
+  return { groupId, memberId }
+}
+
+function callerOf(services: Services, context: RequestContext, { groupId }: Member): ShareCaller {
+  const { accessRules } = services.controller.image
+  return {
+    access: ({ topicId, partition: index }) => {
+      if (topicId === ZERO_UUID) return ErrorCode.UNKNOWN_TOPIC_ID
+      // A long poll may outlast the ACL of its group. Clients expect only this code for a partition; their next request is refused whole.
+      const isRevoked =
+        services.controller.image.accessRules !== accessRules &&
+        !services.authorizer.allows(context, AclOperation.read, AclResource.group, groupId)
+      if (isRevoked) return ErrorCode.TOPIC_AUTHORIZATION_FAILED
+      const found = findPartition(services, context, AclOperation.read, {
+        topic: '',
+        topicId,
+        index,
+      })
+      return typeof found === 'number' ? found : new PartitionShareSource(found, services)
+    },
+    mayFetch: (bytes) => context.charge?.mayFetch(bytes) !== false,
+    onConnectionClosed: context.onConnectionClosed,
+  }
+}
+
+/** The connection stays readable meanwhile, so its loss releases the member's records at once. */
+function accepted<Response>(response: Promise<Response>): Accepted<Response> {
+  return new Accepted((complete, fail) => void response.then(complete, fail))
+}
+
+function refusedResponse({ errorCode, errorMessage }: ShareOutcome) {
+  return { errorCode, errorMessage, acquisitionLockTimeoutMs: 0, responses: [], nodeEndpoints: [] }
+}
+
+function byTopic<Data>(
+  { partitions }: ShareRequestResult,
+  dataOf: (one: SharePartitionResult) => Data,
+) {
+  const topics = Map.groupBy(partitions, ({ topicId }) => topicId)
+  return Array.from(topics, ([topicId, ofTopic]) => ({ topicId, partitions: ofTopic.map(dataOf) }))
+}
+
+function redirect(
+  leaders: CurrentLeaders,
+  { topicId, partition }: SharePartitionResult,
+  { errorCode }: ShareOutcome,
+): KnownLeader {
+  if (errorCode === ErrorCode.NONE) return NO_REDIRECT
+  if (errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER) return { leaderId: -1, leaderEpoch: -1 }
+  return leaders.findOther({ topic: '', topicId, index: partition })
+}
+
+function lockTimeoutMs({ controller }: Services, { groupId }: Member): number {
+  return controller.groupConfigs(groupId)['share.record.lock.duration.ms']
+}

@@ -1,0 +1,99 @@
+// Connects the data path of share groups (`src/share`) with this node's partitions and the cluster's metadata.
+
+import type { Metrics } from '../base/metrics/registry.ts'
+import type { CommandResult } from '../controller/commands.ts'
+import { internalTopic, SHARE_STATE_TOPIC } from '../controller/internal-topics.ts'
+import { logIdOf, type MetadataChange, type TopicImage } from '../controller/metadata-image.ts'
+import { groupPartition } from '../groups/group-partition.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import {
+  SHARE_SUCCESS,
+  type ShareCluster,
+  type ShareOutcome,
+  type ShareTopic,
+} from '../share/ports.ts'
+import { Share } from '../share/share.ts'
+import { inRounds } from './group-metadata.ts'
+import type { Services } from './services.ts'
+import { PartitionShareSource, type ShareSourceServices } from './share-source.ts'
+
+export interface OpenShareOptions
+  extends ShareSourceServices, Pick<Services, 'env' | 'host' | 'controller' | 'longPolls'> {
+  readonly calls?: ShareCluster['calls']
+  readonly metrics?: Metrics | undefined
+}
+
+/** Call it before the partitions are opened. */
+export function openShare(options: OpenShareOptions): Share {
+  const { env, longPolls, metrics, partitions } = options
+  const share = new Share({
+    ...{ env, metrics, cluster: shareCluster(options) },
+    longPoll: (delayMs, callback) => {
+      const deadline = longPolls.after(delayMs, callback)
+      return () => longPolls.cancel(deadline)
+    },
+  })
+  partitions.host(SHARE_STATE_TOPIC, share.coordinator)
+  return share
+}
+
+export function tellShareOfChange(share: Share, change: MetadataChange): void {
+  if (change.groupConfigsChanged || change.brokerConfigsChanged) share.onConfigsChanged()
+  if (change.topicsDeleted.length > 0) share.coordinator.onTopicsDeleted()
+}
+
+function shareCluster(options: OpenShareOptions): ShareCluster {
+  const { controller, host, partitions, calls } = options
+  const describe = (topic: TopicImage | undefined): ShareTopic | undefined => {
+    if (topic === undefined) return undefined
+    const configs = controller.topicConfigs(topic)
+    return {
+      ...{ topicId: topic.id, name: topic.name, partitionCount: topic.partitions.length },
+      acceptsDeadLetters: configs['errors.deadletterqueue.group.enable'],
+      batchBytesMax: Math.min(configs['max.message.bytes'], configs['segment.bytes']),
+    }
+  }
+  const stateTopic = (): ShareTopic | undefined =>
+    describe(internalTopic(controller.image, SHARE_STATE_TOPIC))
+  return {
+    ...{ nodeId: host.nodeId, calls, stateTopic, shardOf: groupPartition },
+    brokerConfigs: () => controller.brokerConfigs(),
+    groupConfigs: (groupId) => controller.groupConfigs(groupId),
+    topicById: (topicId) => describe(controller.image.topicsById.get(topicId)),
+    topicByName: (name) => describe(controller.image.topics.get(name)),
+    createStateTopic: inRounds(async () => {
+      const [created] = await controller.autoCreateTopics([SHARE_STATE_TOPIC])
+      if (stateTopic() !== undefined) return SHARE_SUCCESS
+      const isTaken = controller.image.topics.has(SHARE_STATE_TOPIC)
+      const reason = isTaken
+        ? 'a user has created a topic of that name, which must be deleted'
+        : created?.errorMessage
+      const errorMessage = `${SHARE_STATE_TOPIC} could not be created: ${reason}`
+      return { errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE, errorMessage }
+    }),
+    createDeadLetterTopic: async (name) => {
+      const configs = [
+        { name: 'errors.deadletterqueue.group.enable', value: 'true' },
+        { name: 'message.timestamp.type', value: 'CreateTime' },
+      ]
+      const topic = { name, numPartitions: -1, replicationFactor: -1, assignments: [], configs }
+      const [created] = await controller.createTopics([topic])
+      return creationOutcome(created!)
+    },
+    catchUp: inRounds(async () => (await controller.catchUp()).errorCode === ErrorCode.NONE),
+    leaderOf: ({ topicId, partition }) => {
+      const topic = controller.image.topicsById.get(topicId)
+      return topic && host.leaderOf(logIdOf(topic, partition))?.nodeId
+    },
+    source: ({ topicId, partition: index }) => {
+      const partition = partitions.getById(topicId, index)
+      return partition && new PartitionShareSource(partition, options)
+    },
+  }
+}
+
+/** Another share partition may have been faster. */
+function creationOutcome({ errorCode, errorMessage }: CommandResult): ShareOutcome {
+  if (errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return SHARE_SUCCESS
+  return { errorCode: errorCode as ErrorCode, errorMessage }
+}

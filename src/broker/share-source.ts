@@ -1,0 +1,111 @@
+// A partition of this node as share groups use it (`src/share/ports.ts`).
+
+import { asOffset } from '../base/brand.ts'
+import { commitErrorCode } from '../partition/errors.ts'
+import type { FetchAnswer, FetchBounds } from '../partition/fetch.ts'
+import type { Partition } from '../partition/partition.ts'
+import { onceSafe } from '../partition/produce.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import type { CommitOutcome } from '../replicated/replicated-log.ts'
+import type { ShareOutcome, ShareSource, SourceRead } from '../share/ports.ts'
+import { withTimeout } from './handlers/with-timeout.ts'
+import type { Services } from './services.ts'
+
+export type ShareSourceServices = Pick<Services, 'partitions' | 'cluster' | 'deadlines'>
+
+const APPEND_TIMEOUT_MS = 10_000
+
+export class PartitionShareSource implements ShareSource {
+  readonly #partition: Partition
+  readonly #services: ShareSourceServices
+
+  constructor(partition: Partition, services: ShareSourceServices) {
+    this.#partition = partition
+    this.#services = services
+  }
+
+  get topic(): string {
+    return this.#partition.topic
+  }
+
+  get leaderEpoch(): number | undefined {
+    const { role, topicId, index } = this.#partition
+    const isOpen = this.#services.partitions.getById(topicId, index) === this.#partition
+    return isOpen && role.kind === 'leader' ? role.epoch : undefined
+  }
+
+  get logStartOffset(): number {
+    return this.#partition.log.logStart
+  }
+
+  get isRestoring(): boolean {
+    return this.#partition.isRestoring
+  }
+
+  endOffset(readCommitted: boolean): number {
+    const { log, stable } = this.#partition
+    if (!readCommitted) return log.highWatermark
+    if (stable.lastStableOffset === undefined) void stable.load()
+    return stable.lastStableOffset ?? -1
+  }
+
+  read(from: number, maxBytes: number, readCommitted: boolean): SourceRead | Promise<SourceRead> {
+    const bounds = { maxBytes, minOneBatch: true }
+    const answer = this.#partition.fetch({
+      ...{ fetchOffset: asOffset(from), currentLeaderEpoch: -1, lastFetchedEpoch: -1 },
+      ...bounds,
+      readCommitted,
+    })
+    return answer instanceof Promise
+      ? answer.then((read) => sourceReadOf(read, bounds))
+      : sourceReadOf(answer, bounds)
+  }
+
+  offsetAt(timestampMs: number): ReturnType<ShareSource['offsetAt']> {
+    return this.#partition.listOffset({ timestampMs, currentLeaderEpoch: -1 })
+  }
+
+  async confirmLeadership(): Promise<ErrorCode> {
+    const errorCode = await this.#partition.confirmLeadership()
+    const { role } = this.#partition
+    const isEstablished = role.kind === 'leader' && role.established
+    return errorCode === ErrorCode.NONE && !isEstablished
+      ? ErrorCode.OFFSET_NOT_AVAILABLE
+      : errorCode
+  }
+
+  watch(onProgress: () => void): () => void {
+    const placed = this.#partition.addListener({ onProgress })
+    return () => this.#partition.removeListener(placed)
+  }
+
+  countFetched(bytes: number): void {
+    this.#partition.traffic.fetchedBytes += bytes
+  }
+
+  async append(records: Uint8Array): Promise<ShareOutcome> {
+    const partition = this.#partition
+    const { cluster, deadlines } = this.#services
+    const inSyncReplicas = cluster.inSyncCount(partition)
+    const result = partition.produce({ records, acks: -1, inSyncReplicas, zstdAllowed: true })
+    if (result.kind === 'refused') return { errorCode: result.error, errorMessage: result.message }
+    const committed = new Promise<CommitOutcome>((resolve) =>
+      onceSafe(partition.log, result, resolve),
+    )
+    const late = (): ErrorCode => ErrorCode.REQUEST_TIMED_OUT
+    const errorCode = await withTimeout(
+      deadlines,
+      APPEND_TIMEOUT_MS,
+      committed.then(commitErrorCode),
+      late,
+    )
+    return { errorCode, errorMessage: null }
+  }
+}
+
+function sourceReadOf(answer: FetchAnswer, bounds: FetchBounds): SourceRead {
+  const { error: errorCode, records, readElsewhere } = answer
+  const read = { errorCode, records, aborted: answer.aborted ?? [] }
+  if (readElsewhere === undefined) return read
+  return { ...read, readRemote: async () => sourceReadOf(await readElsewhere(bounds), bounds) }
+}

@@ -1,0 +1,126 @@
+// Builds a record batch of dead letters as Kafka 4.4 defines them: headers that say where the record was and why it failed, and, if the
+// group asks for it, the record's key and value.
+
+import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
+import * as header from '../../records/batch-header.ts'
+import { BatchBuilder, type NewRecord } from '../../records/build.ts'
+import { BadBatchError, recordsWithoutHeaders } from '../../records/read.ts'
+import type { StoredBytes } from '../../storage/store.ts'
+import type { DeliveryRange } from '../delivery/delivery-ranges.ts'
+import type { SharePartitionId, ShareSource } from '../ports.ts'
+
+export interface DeadLetterRequest {
+  readonly id: SharePartitionId
+  readonly source: ShareSource
+  /** Ascending; at least one. */
+  readonly ranges: readonly DeliveryRange[]
+  readonly copiesRecords: boolean
+  /** A record that does not fit alone gets a dead letter without its key and value. */
+  readonly batchBytesMax: number
+  readonly nowMs: number
+}
+
+export interface DeadLetterBatch {
+  readonly batch: Uint8Array
+  /** It has a dead letter for each offset of the ranges up to this one. */
+  readonly lastOffset: number
+}
+
+type Content = Pick<NewRecord, 'key' | 'value'>
+
+/** A batch that has reached this size takes no further record. It is also the size of the read. */
+const BATCH_BYTES_TARGET = 256 * 1024
+const NO_CONTENT: Content = { key: null, value: null }
+const utf8 = new TextEncoder()
+
+/** Covers as many offsets as fit, at least one. Returns text where the records can't be read now. */
+export async function buildDeadLetters(
+  request: DeadLetterRequest,
+): Promise<DeadLetterBatch | string> {
+  const { source, ranges } = request
+  const from = ranges[0]!.firstOffset
+  if (!request.copiesRecords) return build(request, new Map(), Infinity)
+  // Retention has deleted them.
+  if (from < source.logStartOffset) return build(request, new Map(), source.logStartOffset)
+  const local = await source.read(from, BATCH_BYTES_TARGET, false)
+  const { errorCode, records } = (await local.readRemote?.()) ?? local
+  if (errorCode !== ErrorCode.NONE || records === undefined || records.next <= from) {
+    return `The record at offset ${from} could not be read: ${errorMessage(errorCode || ErrorCode.OFFSET_NOT_AVAILABLE)}`
+  }
+  try {
+    return build(request, contentsOf(records, ranges), records.next)
+  } catch (error) {
+    if (!(error instanceof BadBatchError)) throw error
+    return `The record at offset ${from} could not be read: ${error.message}`
+  } finally {
+    records.release?.()
+  }
+}
+
+/** By offset. A record that compaction has removed is missing. */
+function contentsOf(
+  { chunks }: StoredBytes,
+  ranges: readonly DeliveryRange[],
+): Map<number, Content> {
+  const contents = new Map<number, Content>()
+  let next = 0
+  /** Whether the first range that ends at or above `firstOffset` begins at or below `lastOffset`. */
+  const isWanted = (firstOffset: number, lastOffset: number): boolean => {
+    while (next < ranges.length && ranges[next]!.lastOffset < firstOffset) next++
+    return next < ranges.length && ranges[next]!.firstOffset <= lastOffset
+  }
+  for (const chunk of chunks) {
+    for (const at of header.batchesIn(chunk)) {
+      if (!isWanted(header.baseOffsetAt(chunk, at), header.lastOffsetAt(chunk, at))) continue
+      for (const record of recordsWithoutHeaders(chunk, at)) {
+        if (isWanted(record.offset, record.offset)) contents.set(record.offset, record)
+      }
+    }
+  }
+  return contents
+}
+
+function build(
+  request: DeadLetterRequest,
+  contents: ReadonlyMap<number, Content>,
+  below: number,
+): DeadLetterBatch {
+  const builder = new BatchBuilder()
+  const fits = (letter: NewRecord): boolean =>
+    builder.bytes + builder.sizeOf(letter) <= request.batchBytesMax
+  let lastOffset = -1
+  ranges: for (const range of request.ranges) {
+    for (let offset = range.firstOffset; offset <= range.lastOffset; offset++) {
+      const { key, value } = contents.get(offset) ?? NO_CONTENT
+      const letter = {
+        key,
+        value,
+        timestampMs: request.nowMs,
+        headers: headersOf(request, range, offset),
+      }
+      const isFull = offset >= below || builder.bytes >= BATCH_BYTES_TARGET || !fits(letter)
+      if (isFull && builder.count > 0) break ranges
+      builder.append(fits(letter) ? letter : { ...letter, ...NO_CONTENT })
+      lastOffset = offset
+    }
+  }
+  return { batch: builder.build(), lastOffset }
+}
+
+/** Names and texts are Kafka's, since consumers of dead letters match on them. */
+function headersOf({ id, source }: DeadLetterRequest, { delivery }: DeliveryRange, offset: number) {
+  const headers = {
+    '__dlq.errors.topic': source.topic,
+    '__dlq.errors.partition': id.partition,
+    '__dlq.errors.offset': offset,
+    '__dlq.errors.group': id.groupId,
+    '__dlq.errors.delivery.count': delivery.count,
+    '__dlq.errors.message': delivery.isRejected
+      ? 'Offset rejected by client.'
+      : 'Offset delivery count exceeded the threshold.',
+  }
+  return Object.entries(headers).map(([key, value]) => ({
+    key: utf8.encode(key),
+    value: utf8.encode(String(value)),
+  }))
+}

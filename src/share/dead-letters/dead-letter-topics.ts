@@ -1,0 +1,81 @@
+// Which topics may take dead letters (KIP-1191), and the way to them. The broker writes with its own authority, so no ACL applies.
+// Instead, a topic must opt in with `errors.deadletterqueue.group.enable`, and have the name prefix that the operator has set.
+
+import type { Env } from '../../env/env.ts'
+import { Limiter } from '../../env/limiter.ts'
+import { QuietLog } from '../../env/quiet-log.ts'
+import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
+import type { ShareLeaderCalls } from '../leader-calls.ts'
+import type { ShareCluster, ShareOutcome, SharePartitionId, ShareTopic } from '../ports.ts'
+
+/** Bounds the memory of batches of dead letters, and the RPCs that carry them. */
+const CONCURRENT_WRITES_MAX = 8
+const LOG_INTERVAL_MS = 60_000
+
+export class DeadLetterTopics {
+  readonly #writes = new Limiter(CONCURRENT_WRITES_MAX)
+  readonly #cluster: ShareCluster
+  readonly #leaders: Pick<ShareLeaderCalls, 'append'>
+  readonly #log: QuietLog
+
+  constructor(
+    env: Pick<Env, 'clock' | 'log'>,
+    cluster: ShareCluster,
+    leaders: Pick<ShareLeaderCalls, 'append'>,
+  ) {
+    this.#cluster = cluster
+    this.#leaders = leaders
+    this.#log = new QuietLog({ ...env, intervalMs: LOG_INTERVAL_MS })
+  }
+
+  /** The topic, which is created if that is allowed; or why it takes no dead letters. */
+  async resolve(name: string): Promise<ShareTopic | string> {
+    const configs = this.#cluster.brokerConfigs()
+    const prefix = configs['errors.deadletterqueue.topic.name.prefix']
+    if (!name.startsWith(prefix) || name.startsWith('__')) {
+      return `The name ${name} must begin with '${prefix}' (errors.deadletterqueue.topic.name.prefix), and not with '__'.`
+    }
+    if (
+      this.#cluster.topicByName(name) === undefined &&
+      configs['errors.deadletterqueue.auto.create.topics.enable']
+    ) {
+      const created = await this.#cluster.createDeadLetterTopic(name)
+      if (created.errorCode !== ErrorCode.NONE)
+        return `Topic ${name} could not be created: ${outcomeText(created)}`
+    }
+    const topic = this.#cluster.topicByName(name)
+    if (topic === undefined)
+      return `Topic ${name} does not exist. Create it with errors.deadletterqueue.group.enable=true.`
+    if (!topic.acceptsDeadLetters)
+      return `Topic ${name} takes no dead letters. Set errors.deadletterqueue.group.enable=true on it.`
+    return topic
+  }
+
+  /** Runs the building and the append of one batch, when it is its turn. */
+  async inTurn<T>(write: () => Promise<T>): Promise<T> {
+    await new Promise<void>((resolve) => this.#writes.run(resolve))
+    try {
+      return await write()
+    } finally {
+      this.#writes.release()
+    }
+  }
+
+  /** As in Kafka, the dead letters of one source partition go to one partition. */
+  append(topic: ShareTopic, source: SharePartitionId, batch: Uint8Array): Promise<ShareOutcome> {
+    return this.#leaders.append(
+      { topicId: topic.topicId, partition: source.partition % topic.partitionCount },
+      batch,
+    )
+  }
+
+  warn({ groupId, partition }: SharePartitionId, topic: string, reason: string): void {
+    const message =
+      'dead letters could not be written; their records are kept, and the write is retried'
+    this.#log.warn(message, { group: groupId, topic, partition, reason })
+  }
+}
+
+export function outcomeText(outcome: ShareOutcome): string {
+  return outcome.errorMessage ?? errorMessage(outcome.errorCode)
+}

@@ -1,0 +1,122 @@
+// Takes the archiving records of one share partition through three durable steps: the state ARCHIVING, the dead letter, the state
+// ARCHIVED. So a record with a dead letter is never delivered again, and none is archived without its dead letter. A failed step is
+// retried for ever. A crash between the last two steps writes the dead letter twice.
+
+import type { GroupConfigs } from '../../base/config/group-configs.ts'
+import type { Env, Timer } from '../../env/env.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { DeliveryRange } from '../delivery/delivery-ranges.ts'
+import type { DeliveryWindow } from '../delivery/delivery-window.ts'
+import type { SharePartitionId, ShareSource } from '../ports.ts'
+import { buildDeadLetters } from './dead-letter-batch.ts'
+import { type DeadLetterTopics, outcomeText } from './dead-letter-topics.ts'
+
+export interface DeadLetterWriterOptions {
+  readonly env: Pick<Env, 'clock' | 'timers'>
+  readonly id: SharePartitionId
+  readonly source: ShareSource
+  readonly window: Pick<DeliveryWindow, 'archiving' | 'archive'>
+  readonly topics: DeadLetterTopics
+  readonly configs: () => GroupConfigs
+  /** Makes the window's state durable. */
+  readonly flush: () => Promise<ErrorCode>
+  readonly onArchived: () => void
+}
+
+const RETRY_MS_MIN = 100
+const RETRY_MS_MAX = 5000
+/** A batch travels between nodes on the connection that carries votes. */
+const BATCH_BYTES_MAX = 8 * 1024 * 1024
+
+export class DeadLetterWriter {
+  readonly #options: DeadLetterWriterOptions
+  #isRunning = false
+  #retry: Timer | undefined
+  #failures = 0
+  /** The previous batch outgrew the topic's limit when the topic compressed it. */
+  #wasTooLarge = false
+  #error: string | null = null
+  #closed = false
+
+  constructor(options: DeadLetterWriterOptions) {
+    this.#options = options
+  }
+
+  get isIdle(): boolean {
+    return !this.#isRunning
+  }
+
+  /** Why the latest attempt failed. */
+  get error(): string | null {
+    return this.#error
+  }
+
+  /** Does nothing while it runs, or if no record is archiving. */
+  start(): void {
+    if (this.#isRunning || this.#closed) return
+    const ranges = this.#options.window.archiving()
+    if (ranges.length === 0) return
+    this.#isRunning = true
+    void this.#attempt(ranges).then((error) => this.#ended(error))
+  }
+
+  close(): void {
+    this.#closed = true
+    this.#retry?.cancel()
+  }
+
+  #ended(error: string | null): void {
+    const { env, id, source, topics, onArchived } = this.#options
+    if (this.#closed) return
+    this.#error = error
+    if (error === null) {
+      this.#failures = 0
+      this.#isRunning = false
+      return onArchived()
+    }
+    const delayMs = Math.min(RETRY_MS_MIN * 2 ** this.#failures++, RETRY_MS_MAX)
+    // The first attempts also fail while a leader is elected.
+    if (this.#failures > 3) topics.warn(id, source.topic, error)
+    this.#retry = env.timers.after(delayMs, () => {
+      this.#isRunning = false
+      this.start()
+    })
+  }
+
+  /** Archives some of the ranges, or returns why it could not. */
+  async #attempt(ranges: readonly DeliveryRange[]): Promise<string | null> {
+    const { env, id, source, topics, configs, flush } = this.#options
+    if ((await flush()) !== ErrorCode.NONE) return 'The share coordinator is not available.'
+    const name = configs()['errors.deadletterqueue.topic.name']
+    // A record of the dead-letter topic itself is its own dead letter. Another one would be delivered and fail again, without end.
+    if (name === '' || name === source.topic) return this.#archive(ranges, Infinity, false)
+    const topic = await topics.resolve(name)
+    if (typeof topic === 'string') return topic
+    return topics.inTurn(async () => {
+      if (this.#closed) return null
+      const letters = await buildDeadLetters({
+        ...{ id, source, ranges, nowMs: env.clock.nowMs() },
+        copiesRecords: configs()['errors.deadletterqueue.copy.record.enable'],
+        batchBytesMax: Math.min(topic.batchBytesMax, BATCH_BYTES_MAX) / (this.#wasTooLarge ? 2 : 1),
+      })
+      if (typeof letters === 'string') return letters
+      const outcome = await topics.append(topic, id, letters.batch)
+      this.#wasTooLarge = outcome.errorCode === ErrorCode.MESSAGE_TOO_LARGE
+      if (outcome.errorCode !== ErrorCode.NONE)
+        return `Topic ${name} did not take the dead letters: ${outcomeText(outcome)}`
+      return this.#archive(ranges, letters.lastOffset, true)
+    })
+  }
+
+  /** Only the given ranges: others may have begun archiving in between, and have no dead letter yet. */
+  #archive(ranges: readonly DeliveryRange[], upTo: number, hasDeadLetter: boolean): null {
+    for (const { firstOffset, lastOffset } of ranges) {
+      if (firstOffset > upTo) break
+      this.#options.window.archive(
+        { firstOffset, lastOffset: Math.min(lastOffset, upTo) },
+        hasDeadLetter,
+      )
+    }
+    return null
+  }
+}

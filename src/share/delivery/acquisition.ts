@@ -1,0 +1,84 @@
+// What one ShareFetch acquires from one share partition, and how much more it may take.
+
+import { type OffsetSpan, spanSize } from '../state/share-state.ts'
+
+export interface AcquiredOffsets extends OffsetSpan {
+  readonly deliveryCount: number
+}
+
+export interface AcquisitionRequest {
+  readonly memberId: string
+  readonly maxRecords: number
+  /** `maxRecords` is exact. Otherwise a record batch that was begun is acquired to its end. */
+  readonly isRecordLimit: boolean
+  /** A span of this many records ends at the next batch boundary. */
+  readonly batchSize: number
+}
+
+export class Acquisition {
+  readonly memberId: string
+  readonly spans: AcquiredOffsets[] = []
+  readonly #batchSize: number
+  #count = 0
+  #maxRecords: number
+  #isExact: boolean
+  /** Set once it takes records that have failed repeatedly: then it takes only such records. */
+  #isolatedCount: number | undefined
+
+  constructor(request: AcquisitionRequest) {
+    this.memberId = request.memberId
+    this.#maxRecords = request.maxRecords
+    this.#isExact = request.isRecordLimit
+    this.#batchSize = request.isRecordLimit ? Infinity : request.batchSize
+  }
+
+  get count(): number {
+    return this.#count
+  }
+
+  /** No further record batch is begun. */
+  get isFull(): boolean {
+    return this.#count >= this.#maxRecords
+  }
+
+  /** Whether limits apply within a record batch too. */
+  get isExact(): boolean {
+    return this.#isExact
+  }
+
+  /**
+   * How many of `size` available records it takes, which were delivered `deliveryCount` times. As in Kafka, records that have used half
+   * of their attempts go out apart from others and in ever smaller portions, and alone on their last attempt. So a record that crashes
+   * its consumer does not take its neighbours with it.
+   */
+  allowance(size: number, deliveryCount: number, deliveryLimit: number): number {
+    const suspectFrom = Math.max(2, Math.ceil(deliveryLimit / 2))
+    if (deliveryCount >= suspectFrom && this.#count === 0) {
+      const isLastAttempt = deliveryCount >= deliveryLimit - 1
+      const portion = Math.min(size, this.#maxRecords) >> (deliveryCount - suspectFrom + 1)
+      if (this.#isolatedCount === undefined)
+        this.#maxRecords = isLastAttempt ? 1 : Math.max(1, portion)
+      this.#isolatedCount = deliveryCount
+      this.#isExact = true
+    }
+    const isolated = deliveryCount >= suspectFrom ? deliveryCount : undefined
+    if (isolated !== this.#isolatedCount) {
+      // The next fetch begins with them.
+      this.#maxRecords = 0
+      return 0
+    }
+    return this.#isExact ? Math.max(0, Math.min(size, this.#maxRecords - this.#count)) : size
+  }
+
+  add(span: AcquiredOffsets, beginsBatch: boolean): void {
+    this.#count += spanSize(span)
+    const last = this.spans.at(-1)
+    const joins =
+      last !== undefined &&
+      last.lastOffset + 1 === span.firstOffset &&
+      last.deliveryCount === span.deliveryCount &&
+      !(beginsBatch && spanSize(last) >= this.#batchSize)
+    if (joins) this.spans[this.spans.length - 1] = { ...last, lastOffset: span.lastOffset }
+    else this.spans.push(span)
+  }
+}

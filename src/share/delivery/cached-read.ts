@@ -1,0 +1,152 @@
+// One read of a partition's log, from which several consumers are served without copying. Its memory is given back once the cache and
+// every response have released it.
+
+import { assert } from '../../base/assert.ts'
+import * as header from '../../records/batch-header.ts'
+import { recordsWithoutHeaders } from '../../records/read.ts'
+import type { StoredBytes } from '../../storage/store.ts'
+import type { SourceRead } from '../ports.ts'
+import type { OffsetSpan } from '../state/share-state.ts'
+
+/** A record batch, with the offsets without records that precede it. */
+export interface OfferedBatch extends OffsetSpan {
+  readonly read: CachedRead
+  /** Where it has records to deliver. Empty for markers, aborted batches and fillers. */
+  readonly spans: readonly OffsetSpan[]
+  readonly chunk: Uint8Array
+  readonly at: number
+  readonly bytes: number
+}
+
+const NO_BYTES = new Uint8Array(0)
+
+export class CachedRead {
+  readonly firstOffset: number
+  readonly nextOffset: number
+  readonly bytes: number
+  /** Contiguous, from `firstOffset` to `nextOffset`. */
+  readonly #batches: OfferedBatch[] = []
+  readonly #release: (() => void) | undefined
+  #holders = 1
+
+  /** `records` must end above `from`. Throws BadBatchError. */
+  constructor(from: number, records: StoredBytes, aborted: SourceRead['aborted']) {
+    this.bytes = records.bytes
+    this.#release = records.release
+    const isAborted = abortedBatchFilter(aborted)
+    let next = from
+    for (const chunk of records.chunks) {
+      for (const at of header.batchesIn(chunk)) {
+        const baseOffset = header.baseOffsetAt(chunk, at)
+        const lastOffset = header.lastOffsetAt(chunk, at)
+        const isSkipped = isAborted(chunk, at) || header.isControlAt(chunk, at)
+        const spans = isSkipped ? [] : recordSpans(chunk, at)
+        const firstOffset = Math.min(baseOffset, next)
+        const bytes = header.batchBytesAt(chunk, at)
+        this.#batches.push({ read: this, firstOffset, lastOffset, spans, chunk, at, bytes })
+        next = lastOffset + 1
+      }
+    }
+    if (next < records.next) {
+      const gap = { firstOffset: next, lastOffset: records.next - 1 }
+      this.#batches.push({ ...gap, read: this, spans: [], chunk: NO_BYTES, at: 0, bytes: 0 })
+    }
+    this.firstOffset = this.#batches[0]!.firstOffset
+    this.nextOffset = this.#batches.at(-1)!.lastOffset + 1
+  }
+
+  covers(offset: number): boolean {
+    return offset >= this.firstOffset && offset < this.nextOffset
+  }
+
+  batchAt(offset: number): OfferedBatch {
+    return this.#batches[this.#indexOf(offset)]!
+  }
+
+  bytesFrom(offset: number): number {
+    return this.#batches.slice(this.#indexOf(offset)).reduce((sum, { bytes }) => sum + bytes, 0)
+  }
+
+  retain(): void {
+    this.#holders++
+  }
+
+  release(): void {
+    assert(this.#holders > 0, 'a read was released too often')
+    if (--this.#holders === 0) this.#release?.()
+  }
+
+  #indexOf(offset: number): number {
+    let [low, high] = [0, this.#batches.length - 1]
+    while (low < high) {
+      const middle = (low + high) >> 1
+      if (this.#batches[middle]!.lastOffset < offset) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+}
+
+/** Only a batch that compaction has thinned out is decoded. */
+function recordSpans(chunk: Uint8Array, at: number): OffsetSpan[] {
+  const firstOffset = header.baseOffsetAt(chunk, at)
+  const lastOffset = header.lastOffsetAt(chunk, at)
+  const count = header.recordCountAt(chunk, at)
+  if (count === 0) return []
+  if (count === lastOffset - firstOffset + 1) return [{ firstOffset, lastOffset }]
+  const spans: { firstOffset: number; lastOffset: number }[] = []
+  for (const { offset } of recordsWithoutHeaders(chunk, at)) {
+    const last = spans.at(-1)
+    if (last?.lastOffset === offset - 1) last.lastOffset = offset
+    else spans.push({ firstOffset: offset, lastOffset: offset })
+  }
+  return spans
+}
+
+/** As a `read_committed` consumer filters them. The result must be called with each batch, in order. */
+function abortedBatchFilter(
+  aborted: SourceRead['aborted'],
+): (chunk: Uint8Array, at: number) => boolean {
+  const ahead = aborted.toSorted((a, b) => b.firstOffset - a.firstOffset)
+  const producers = new Set<number>()
+  return (chunk, at) => {
+    if (!header.isTransactionalAt(chunk, at)) return false
+    while ((ahead.at(-1)?.firstOffset ?? Infinity) <= header.lastOffsetAt(chunk, at)) {
+      producers.add(ahead.pop()!.producerId)
+    }
+    const producerId = header.producerIdAt(chunk, at)
+    // A producer's next marker ends its transaction.
+    return header.isControlAt(chunk, at) ? producers.delete(producerId) : producers.has(producerId)
+  }
+}
+
+/** The batches that one partition contributes to a response, as views of the reads that hold them. */
+export class DeliveredBatches {
+  readonly #parts: { readonly chunk: Uint8Array; readonly from: number; to: number }[] = []
+  readonly #reads: CachedRead[] = []
+  #bytes = 0
+
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  get chunks(): Uint8Array[] {
+    return this.#parts.map(({ chunk, from, to }) => chunk.subarray(from, to))
+  }
+
+  add({ read, chunk, at, bytes }: OfferedBatch): void {
+    if (this.#reads.at(-1) !== read) {
+      read.retain()
+      this.#reads.push(read)
+    }
+    const last = this.#parts.at(-1)
+    if (last?.chunk === chunk && last.to === at) last.to += bytes
+    else this.#parts.push({ chunk, from: at, to: at + bytes })
+    this.#bytes += bytes
+  }
+
+  /** Once nobody reads the chunks any more. */
+  release(): void {
+    for (const read of this.#reads.splice(0)) read.release()
+  }
+}

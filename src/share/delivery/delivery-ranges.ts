@@ -1,0 +1,130 @@
+// The delivery state of every offset from a share partition's start offset on, as ranges of offsets in the same state. One range may
+// cover millions of offsets. The last range is open-ended and holds what was never delivered.
+
+import { assert } from '../../base/assert.ts'
+import { DeliveryState, isDeliveryDone, type OffsetSpan, spanSize } from '../state/share-state.ts'
+
+export interface RecordDelivery {
+  readonly state: number
+  /** How often the records were acquired. */
+  readonly count: number
+  /** The holder of the lock; empty unless acquired. */
+  readonly memberId: string
+  /** Monotonic: when the lock expires, or the back-off of an available record ends. 0: neither applies. */
+  readonly dueMs: number
+  /** Archiving because a consumer rejected them, not because they ran out of attempts. */
+  readonly isRejected: boolean
+}
+
+export interface DeliveryRange extends OffsetSpan {
+  readonly delivery: RecordDelivery
+}
+
+export const UNDELIVERED: RecordDelivery = {
+  ...{ state: DeliveryState.AVAILABLE, count: 0, memberId: '', dueMs: 0, isRejected: false },
+}
+
+/** Above every offset of a log. */
+export const OPEN_END = Number.MAX_SAFE_INTEGER
+
+export class DeliveryRanges {
+  /** Contiguous, never empty; neighbours differ. */
+  readonly #ranges: DeliveryRange[]
+  #unfinishedCount = 0
+
+  constructor(startOffset: number) {
+    this.#ranges = [{ firstOffset: startOffset, lastOffset: OPEN_END, delivery: UNDELIVERED }]
+  }
+
+  get startOffset(): number {
+    return this.#ranges[0]!.firstOffset
+  }
+
+  /** Records that were delivered and are not done: acquired, released, or archiving. */
+  get unfinishedCount(): number {
+    return this.#unfinishedCount
+  }
+
+  get all(): readonly DeliveryRange[] {
+    return this.#ranges
+  }
+
+  /** The first range that ends at or above `from`, begins at or below `to`, and passes the test. */
+  find(
+    from: number,
+    to: number,
+    test: (delivery: RecordDelivery) => boolean,
+  ): DeliveryRange | undefined {
+    for (let i = this.#indexOf(from); i < this.#ranges.length; i++) {
+      const range = this.#ranges[i]!
+      if (range.firstOffset > to) break
+      if (test(range.delivery)) return range
+    }
+    return undefined
+  }
+
+  /** Replaces the delivery of each part of the span for which `change` returns one. Then the start offset passes what is done. */
+  update(span: OffsetSpan, change: (part: DeliveryRange) => RecordDelivery | undefined): void {
+    const ranges = this.#ranges
+    for (let at = span.firstOffset; at <= span.lastOffset;) {
+      const i = this.#indexOf(at)
+      const range = ranges[i]!
+      if (range.firstOffset > span.lastOffset) break
+      const firstOffset = Math.max(at, range.firstOffset)
+      const lastOffset = Math.min(span.lastOffset, range.lastOffset)
+      const delivery = change({ firstOffset, lastOffset, delivery: range.delivery })
+      if (delivery !== undefined) this.#replace(i, { firstOffset, lastOffset, delivery })
+      at = lastOffset + 1
+    }
+    if (isDeliveryDone(ranges[0]!.delivery.state)) ranges.shift()
+  }
+
+  #replace(i: number, part: DeliveryRange): void {
+    assert(part.lastOffset < OPEN_END, 'the open end is never delivered')
+    const ranges = this.#ranges
+    const old = ranges[i]!
+    this.#unfinishedCount += spanSize(part) * (weightOf(part.delivery) - weightOf(old.delivery))
+    const pieces: DeliveryRange[] = i > 0 ? [ranges[i - 1]!] : []
+    if (old.firstOffset < part.firstOffset)
+      pieces.push({ ...old, lastOffset: part.firstOffset - 1 })
+    pushJoined(pieces, part)
+    if (old.lastOffset > part.lastOffset)
+      pushJoined(pieces, { ...old, firstOffset: part.lastOffset + 1 })
+    if (i + 1 < ranges.length) pushJoined(pieces, ranges[i + 1]!)
+    const from = Math.max(0, i - 1)
+    ranges.splice(from, Math.min(ranges.length, i + 2) - from, ...pieces)
+  }
+
+  /** Of the first range that ends at or above the offset. */
+  #indexOf(offset: number): number {
+    let [low, high] = [0, this.#ranges.length - 1]
+    while (low < high) {
+      const middle = (low + high) >> 1
+      if (this.#ranges[middle]!.lastOffset < offset) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+}
+
+function weightOf({ state, count }: RecordDelivery): number {
+  return isDeliveryDone(state) || count === 0 ? 0 : 1
+}
+
+function pushJoined(pieces: DeliveryRange[], range: DeliveryRange): void {
+  const last = pieces.at(-1)
+  if (last === undefined || !isAlike(last.delivery, range.delivery)) pieces.push(range)
+  else pieces[pieces.length - 1] = { ...last, lastOffset: range.lastOffset }
+}
+
+/** Nothing depends on how a finished record ended. */
+function isAlike(a: RecordDelivery, b: RecordDelivery): boolean {
+  if (isDeliveryDone(a.state)) return isDeliveryDone(b.state)
+  return (
+    a.state === b.state &&
+    a.count === b.count &&
+    a.memberId === b.memberId &&
+    a.dueMs === b.dueMs &&
+    a.isRejected === b.isRejected
+  )
+}

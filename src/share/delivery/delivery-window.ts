@@ -1,0 +1,331 @@
+// The state machine of a share partition (KIP-932). It is pure: time is a parameter, and what must become durable is taken out as data.
+//
+//   AVAILABLE → ACQUIRED → ACKNOWLEDGED                 accepted
+//                        → AVAILABLE                    released, lock expired or session closed; perhaps after a back-off
+//                        → ARCHIVED                     rejected, or out of attempts
+//                        → ARCHIVING → ARCHIVED         the same with a dead-letter topic, once the dead letter is committed
+//   AVAILABLE → ARCHIVED                                the offset holds no record to deliver
+
+import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
+import {
+  type DeliveryProgress,
+  DeliveryState,
+  isDeliveryDone,
+  mergeStateBatches,
+  type OffsetSpan,
+  spanSize,
+  type StateBatch,
+} from '../state/share-state.ts'
+import type { Acknowledgement } from './acknowledgements.ts'
+import type { Acquisition } from './acquisition.ts'
+import {
+  type RecordDelivery,
+  type DeliveryRange,
+  DeliveryRanges,
+  OPEN_END,
+  UNDELIVERED,
+} from './delivery-ranges.ts'
+
+const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = DeliveryState
+
+/** From the group's configs. */
+export interface DeliveryRules {
+  readonly lockMs: number
+  readonly deliveryLimit: number
+  /** No new record is delivered while this many are unfinished. */
+  readonly locksMax: number
+  readonly mayRenew: boolean
+  readonly hasDeadLetterTopic: boolean
+  /** 0: no back-off. */
+  readonly backoffMs: number
+  readonly backoffMaxMs: number
+}
+
+/** One moment by both clocks. Intervals use the monotonic one; the wall clock only carries a back-off to the next leader. */
+export interface DeliveryTime {
+  readonly monotonicMs: number
+  readonly wallMs: number
+}
+
+/** How far one record batch may exceed `locksMax`. A larger batch is acquired in parts. */
+const OVERSHOOT_MAX = 10_000
+const EVERYTHING: OffsetSpan = { firstOffset: 0, lastOffset: OPEN_END }
+const SKIPPED: RecordDelivery = { ...UNDELIVERED, state: ARCHIVED }
+
+export class DeliveryWindow {
+  rules: DeliveryRules
+  readonly #ranges: DeliveryRanges
+  readonly #totals: { redelivered: number; archived: number; deadLettered: number }
+  /** Changes that `takeUpdate` has not returned yet. */
+  #changes: StateBatch[] = []
+  #isChanged = false
+  #nextDueMs = Infinity
+
+  constructor(stored: DeliveryProgress, rules: DeliveryRules, now: DeliveryTime) {
+    this.rules = rules
+    this.#ranges = new DeliveryRanges(stored.startOffset)
+    this.#totals = { ...stored.totals }
+    for (const batch of stored.stateBatches) {
+      const { deliveryState: state, deliveryCount: count } = batch
+      // The clock of the previous leader may have been ahead.
+      const waitMs = Math.min(batch.retryAtMs - now.wallMs, this.#backoffMs(count))
+      const dueMs = state === AVAILABLE && waitMs > 0 ? this.#due(now.monotonicMs + waitMs) : 0
+      const isRejected = state === ARCHIVING && count < rules.deliveryLimit
+      this.#ranges.update(batch, () => ({ state, count, memberId: '', dueMs, isRejected }))
+    }
+  }
+
+  get startOffset(): number {
+    return this.#ranges.startOffset
+  }
+
+  /** Whether `takeUpdate` has something new. */
+  get isChanged(): boolean {
+    return this.#isChanged
+  }
+
+  /** `tick` has nothing to do before this monotonic time. */
+  get nextDueMs(): number {
+    return this.#nextDueMs
+  }
+
+  countIn(state: typeof ACQUIRED | typeof ARCHIVING): number {
+    return this.#ranges.all.reduce(
+      (sum, range) => sum + (range.delivery.state === state ? spanSize(range) : 0),
+      0,
+    )
+  }
+
+  /** The first offset from `from` on that may be acquired, which the log may not have yet; Infinity if there is none. */
+  nextAvailable(from = 0): number {
+    const hasRoom = this.#ranges.unfinishedCount < this.rules.locksMax
+    const range = this.#ranges.find(
+      from,
+      OPEN_END,
+      (of) => isReady(of) && (hasRoom || of.count > 0),
+    )
+    return range === undefined ? Infinity : Math.max(from, range.firstOffset)
+  }
+
+  /** The offsets hold nothing to deliver: markers, aborted or compacted records, or what the log start offset has passed. */
+  skip(span: OffsetSpan): void {
+    if (span.lastOffset < this.startOffset) return
+    this.#ranges.update(span, (part) =>
+      part.delivery.state === AVAILABLE ? this.#record(part, SKIPPED) : undefined,
+    )
+  }
+
+  /**
+   * Acquires available records of one record batch, whose records are at `spans`. `admit` is asked once, before the first is taken.
+   * Returns whether any was.
+   */
+  acquire(
+    acquisition: Acquisition,
+    spans: readonly OffsetSpan[],
+    nowMs: number,
+    admit: () => boolean,
+  ): boolean {
+    const { lockMs, locksMax, deliveryLimit } = this.rules
+    const ranges = this.#ranges
+    const hadRoom = ranges.unfinishedCount < locksMax
+    const isWanted = (of: RecordDelivery): boolean => isReady(of) && (hadRoom || of.count > 0)
+    const { memberId } = acquisition
+    let isBegun = false
+    for (const span of spans) {
+      for (let at = span.firstOffset; at <= span.lastOffset;) {
+        const range = ranges.find(at, span.lastOffset, isWanted)
+        if (range === undefined) break
+        const firstOffset = Math.max(at, range.firstOffset)
+        const { count } = range.delivery
+        const allowed = acquisition.allowance(
+          range.lastOffset - firstOffset + 1,
+          count,
+          deliveryLimit,
+        )
+        const bound = acquisition.isExact ? locksMax : locksMax + OVERSHOOT_MAX
+        const room = count > 0 ? Infinity : bound - ranges.unfinishedCount
+        const size = Math.min(allowed, room, span.lastOffset - firstOffset + 1)
+        if (size <= 0 || !(isBegun || admit())) return isBegun
+        const taken = { firstOffset, lastOffset: firstOffset + size - 1, deliveryCount: count + 1 }
+        const dueMs = this.#due(nowMs + lockMs)
+        ranges.update(taken, () => ({
+          state: ACQUIRED,
+          count: count + 1,
+          memberId,
+          dueMs,
+          isRejected: false,
+        }))
+        acquisition.add(taken, !isBegun)
+        if (count > 0) this.#totals.redelivered += size
+        isBegun = true
+        at = taken.lastOffset + 1
+      }
+    }
+    return isBegun
+  }
+
+  /** Applies all of them, or none and returns why. As in Kafka, offsets below the start offset are ignored. */
+  acknowledge(
+    memberId: string,
+    acknowledgements: readonly Acknowledgement[],
+    now: DeliveryTime,
+  ): string | undefined {
+    for (const { firstOffset, lastOffset, type } of acknowledgements) {
+      if (type === AcknowledgeType.RENEW && !this.rules.mayRenew) {
+        return 'The group does not allow renewing locks (share.renew.acknowledge.enable).'
+      }
+      const foreign = this.#ranges.find(
+        firstOffset,
+        lastOffset,
+        (of) =>
+          of.memberId !== memberId && !(type === AcknowledgeType.GAP && isDeliveryDone(of.state)),
+      )
+      if (foreign === undefined) continue
+      const offset = Math.max(firstOffset, foreign.firstOffset)
+      return `The member holds no lock on offset ${offset}. The lock may have expired, or the partition's leader may have changed.`
+    }
+    for (const acknowledgement of acknowledgements) {
+      this.#ranges.update(acknowledgement, (part) =>
+        part.delivery.state === ACQUIRED
+          ? this.#acknowledged(part, acknowledgement.type, now)
+          : undefined,
+      )
+    }
+    return undefined
+  }
+
+  /** Releases every record that the member holds. */
+  release(memberId: string, now: DeliveryTime): void {
+    this.#ranges.update(EVERYTHING, (part) =>
+      part.delivery.memberId === memberId ? this.#failed(part, now) : undefined,
+    )
+  }
+
+  /** Expires locks and ends back-offs. A back-off that the rules have shortened is cut, too. */
+  tick(now: DeliveryTime): void {
+    this.#nextDueMs = Infinity
+    this.#ranges.update(EVERYTHING, (part) => {
+      const { delivery } = part
+      if (delivery.dueMs === 0) return undefined
+      if (delivery.state === ACQUIRED && delivery.dueMs <= now.monotonicMs)
+        return this.#failed(part, now)
+      const latestMs =
+        delivery.state === ACQUIRED ? Infinity : now.monotonicMs + this.#backoffMs(delivery.count)
+      const dueMs = Math.min(delivery.dueMs, latestMs)
+      if (dueMs <= now.monotonicMs) return { ...delivery, dueMs: 0 }
+      return this.#due(dueMs) === delivery.dueMs ? undefined : { ...delivery, dueMs }
+    })
+  }
+
+  /** The records that wait for their dead letter. */
+  archiving(): DeliveryRange[] {
+    return this.#ranges.all.filter(({ delivery }) => delivery.state === ARCHIVING)
+  }
+
+  /** Ends the wait of archiving records. `hasDeadLetter` is false only where the group wants none for them. */
+  archive(span: OffsetSpan, hasDeadLetter: boolean): void {
+    this.#ranges.update(span, (part) => {
+      if (part.delivery.state !== ARCHIVING) return undefined
+      if (hasDeadLetter) this.#totals.deadLettered += spanSize(part)
+      return this.#archived(part)
+    })
+  }
+
+  /** What changed since the last call, for the share coordinator to merge. */
+  takeUpdate(): DeliveryProgress {
+    const { startOffset } = this
+    const stateBatches = normalized(this.#changes, startOffset)
+    this.#changes = []
+    this.#isChanged = false
+    return { startOffset, stateBatches, totals: { ...this.#totals } }
+  }
+
+  #acknowledged(part: DeliveryRange, type: number, now: DeliveryTime): RecordDelivery {
+    const { delivery } = part
+    switch (type) {
+      case AcknowledgeType.ACCEPT:
+        return this.#record(part, { ...UNDELIVERED, state: ACKNOWLEDGED, count: delivery.count })
+      case AcknowledgeType.RELEASE:
+        return this.#failed(part, now)
+      case AcknowledgeType.REJECT:
+        return this.#givenUp(part, true)
+      case AcknowledgeType.RENEW:
+        return { ...delivery, dueMs: this.#due(now.monotonicMs + this.rules.lockMs) }
+      default:
+        return this.#record(part, SKIPPED)
+    }
+  }
+
+  /** The delivery ended without a verdict. */
+  #failed(part: DeliveryRange, now: DeliveryTime): RecordDelivery {
+    const { count } = part.delivery
+    if (count >= this.rules.deliveryLimit) return this.#givenUp(part, false)
+    const waitMs = this.#backoffMs(count)
+    if (waitMs === 0) return this.#record(part, { ...UNDELIVERED, count })
+    const dueMs = this.#due(now.monotonicMs + waitMs)
+    return this.#record(part, { ...UNDELIVERED, count, dueMs }, now.wallMs + waitMs)
+  }
+
+  #givenUp(part: DeliveryRange, isRejected: boolean): RecordDelivery {
+    if (!this.rules.hasDeadLetterTopic) return this.#archived(part)
+    return this.#record(part, {
+      ...UNDELIVERED,
+      state: ARCHIVING,
+      count: part.delivery.count,
+      isRejected,
+    })
+  }
+
+  #archived(part: DeliveryRange): RecordDelivery {
+    this.#totals.archived += spanSize(part)
+    return this.#record(part, { ...SKIPPED, count: part.delivery.count })
+  }
+
+  /** Notes a transition that must become durable. */
+  #record(
+    { firstOffset, lastOffset }: OffsetSpan,
+    delivery: RecordDelivery,
+    retryAtMs = 0,
+  ): RecordDelivery {
+    const { state: deliveryState, count: deliveryCount } = delivery
+    const length = this.#changes.push({
+      firstOffset,
+      lastOffset,
+      deliveryState,
+      deliveryCount,
+      retryAtMs,
+    })
+    // While the coordinator is unavailable, changes must not outgrow the state that they lead to.
+    if (length > 4 * (this.#ranges.all.length + OVERSHOOT_MAX)) {
+      this.#changes = normalized(this.#changes, this.startOffset)
+    }
+    this.#isChanged = true
+    return delivery
+  }
+
+  #backoffMs(deliveryCount: number): number {
+    const { backoffMs, backoffMaxMs } = this.rules
+    return Math.min(backoffMs * 2 ** Math.min(Math.max(deliveryCount - 1, 0), 40), backoffMaxMs)
+  }
+
+  #due(dueMs: number): number {
+    this.#nextDueMs = Math.min(this.#nextDueMs, dueMs)
+    return dueMs
+  }
+}
+
+function isReady({ state, dueMs }: RecordDelivery): boolean {
+  return state === AVAILABLE && dueMs === 0
+}
+
+/** Changes in any order, which may overlap, as ascending and disjoint batches. */
+function normalized(changes: readonly StateBatch[], startOffset: number): StateBatch[] {
+  if (changes.length <= 1) return mergeStateBatches(changes, [], startOffset)
+  const half = changes.length >> 1
+  const [left, right] = [changes.slice(0, half), changes.slice(half)]
+  return mergeStateBatches(
+    normalized(left, startOffset),
+    normalized(right, startOffset),
+    startOffset,
+  )
+}

@@ -1,0 +1,71 @@
+// How the leader of a partition takes over a share partition: it reads the state, which fences earlier leaders, and chooses the start
+// offset if the group has none yet.
+
+import type { GroupConfigs } from '../../base/config/group-configs.ts'
+import { parseOffsetReset } from '../../base/config/offset-reset.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { UNSET_START_OFFSET } from '../../protocol/share-state-port.ts'
+import {
+  SHARE_SUCCESS,
+  type ShareOutcome,
+  type SharePartitionId,
+  type ShareSource,
+} from '../ports.ts'
+import type { ShareStateClient } from '../state/state-client.ts'
+import { newStateCommand, type ReportedState, StateCommandKind } from '../state/state-commands.ts'
+
+export interface StateLoad {
+  readonly id: SharePartitionId
+  readonly leaderEpoch: number
+  readonly source: ShareSource
+  readonly client: Pick<ShareStateClient, 'send'>
+  readonly configs: GroupConfigs
+  readonly nowMs: number
+}
+
+/** Returns the state, or what a fetch is told meanwhile: no error where the consumer only has to wait. */
+export async function loadShareState(load: StateLoad): Promise<ReportedState | ShareOutcome> {
+  const { id, leaderEpoch, source, client } = load
+  // The restore sets the start offset before it releases the topic.
+  if (source.isRestoring) return SHARE_SUCCESS
+  const read = await client.send(newStateCommand(StateCommandKind.READ, id, { leaderEpoch }))
+  const [state] = read.states
+  if (state === undefined) return loadProblem(read.errorCode)
+  if (state.startOffset !== UNSET_START_OFFSET) return state
+  const startOffset = await chooseStartOffset(load)
+  if (startOffset === undefined) return SHARE_SUCCESS
+  // Durable before any delivery. Otherwise the next leader would choose a later "latest", and skip the records in between.
+  const fields = { leaderEpoch, stateEpoch: state.stateEpoch, startOffset }
+  const { errorCode } = await client.send(newStateCommand(StateCommandKind.WRITE, id, fields))
+  return errorCode === ErrorCode.NONE ? { ...state, startOffset } : loadProblem(errorCode)
+}
+
+/** Undefined: the log can't tell now. */
+async function chooseStartOffset({
+  source,
+  configs,
+  nowMs,
+}: StateLoad): Promise<number | undefined> {
+  const reset = parseOffsetReset(configs['share.auto.offset.reset'])
+  if ((await source.confirmLeadership()) !== ErrorCode.NONE) return undefined
+  if (reset?.kind === 'earliest') return source.logStartOffset
+  const endOffset = source.endOffset(configs['share.isolation.level'] === 'read_committed')
+  if (endOffset < 0) return undefined
+  if (reset?.kind !== 'by_duration') return endOffset
+  const { error, offset } = await source.offsetAt(Math.max(0, nowMs - reset.durationMs))
+  if (error !== ErrorCode.NONE) return undefined
+  return offset < 0 ? endOffset : offset
+}
+
+function loadProblem(errorCode: ErrorCode): ShareOutcome {
+  if (errorCode === ErrorCode.FENCED_LEADER_EPOCH) {
+    return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null }
+  }
+  if (errorCode !== ErrorCode.GROUP_ID_NOT_FOUND) return SHARE_SUCCESS
+  // Kafka's code, which clients retry.
+  return {
+    errorCode: ErrorCode.UNKNOWN_SERVER_ERROR,
+    errorMessage:
+      'The share group has no state for this partition. Join the group and subscribe to the topic first.',
+  }
+}

@@ -1,0 +1,416 @@
+// One share partition on the leader of its partition, for one leader epoch. It connects the state machine (`delivery-window.ts`) with
+// the log, the share coordinator, the dead-letter topic and time, and wakes waiting fetches in the order of their arrival.
+
+import type { GroupConfigs } from '../../base/config/group-configs.ts'
+import type { Env, Timer } from '../../env/env.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { DeadLetterTopics } from '../dead-letters/dead-letter-topics.ts'
+import { DeadLetterWriter } from '../dead-letters/dead-letter-writer.ts'
+import {
+  SHARE_SUCCESS,
+  type ShareCluster,
+  type ShareOutcome,
+  type SharePartitionId,
+  type ShareSource,
+} from '../ports.ts'
+import { DeliveryState } from '../state/share-state.ts'
+import type { ShareStateClient } from '../state/state-client.ts'
+import { newStateCommand, type ReportedState, StateCommandKind } from '../state/state-commands.ts'
+import type { Acknowledgement } from './acknowledgements.ts'
+import type { Acquisition } from './acquisition.ts'
+import type { DeliveredBatches, OfferedBatch } from './cached-read.ts'
+import { type DeliveryRules, type DeliveryTime, DeliveryWindow } from './delivery-window.ts'
+import { loadShareState } from './load-state.ts'
+import type { ShareReadCache } from './read-cache.ts'
+import { ShareReader } from './share-reader.ts'
+import { StateWriter } from './state-writer.ts'
+
+/** What all share partitions of a node have in common. */
+export interface SharePartitionContext {
+  readonly env: Pick<Env, 'clock' | 'timers'>
+  readonly cluster: Pick<ShareCluster, 'groupConfigs'>
+  readonly client: Pick<ShareStateClient, 'send'>
+  readonly cache: ShareReadCache
+  readonly deadLetters: DeadLetterTopics
+  readonly onClosed: (partition: SharePartition) => void
+}
+
+export interface ShareWaiter {
+  /** There are records to acquire, or the share partition has closed. */
+  wake(): void
+}
+
+interface Loaded {
+  readonly window: DeliveryWindow
+  readonly writer: StateWriter
+  readonly deadLetters: DeadLetterWriter
+  reader: ShareReader
+}
+
+const LOAD_RETRY_MS = 200
+/** An idle share partition learns within this time that its state was reset or deleted. */
+const VERIFY_INTERVAL_MS = 10_000
+/** Batches without anything to deliver that one fetch passes before it yields to the event loop. */
+const SKIPS_PER_TURN = 5000
+
+export const NO_LOCKS_HELD: ShareOutcome = {
+  errorCode: ErrorCode.INVALID_RECORD_STATE,
+  errorMessage:
+    "The member holds no locks in this partition. The partition's leader may have changed.",
+}
+
+export class SharePartition {
+  readonly id: SharePartitionId
+  readonly source: ShareSource
+  readonly leaderEpoch: number
+  readonly #context: SharePartitionContext
+  readonly #stopWatching: () => void
+  /** In the order of their arrival. */
+  readonly #waiters = new Set<ShareWaiter>()
+  #loaded: Loaded | undefined
+  #isLoading = false
+  #loadProblem = SHARE_SUCCESS
+  #sessions = 0
+  #verifiedMs = 0
+  #wakeTimer: Timer | undefined
+  /** For the next lock or back-off that ends, or the next attempt to load. */
+  #timer: Timer | undefined
+  #timerDueMs = Infinity
+  #closed = false
+
+  constructor(
+    id: SharePartitionId,
+    source: ShareSource,
+    leaderEpoch: number,
+    context: SharePartitionContext,
+  ) {
+    this.id = id
+    this.source = source
+    this.leaderEpoch = leaderEpoch
+    this.#context = context
+    this.#stopWatching = source.watch(() => {
+      if (this.#waiters.size > 0 || source.leaderEpoch !== leaderEpoch) this.wakeSoon()
+    })
+  }
+
+  /** False once it is closed, or about to be because this node has lost the leadership. */
+  get isOpen(): boolean {
+    return !this.#closed && this.source.leaderEpoch === this.leaderEpoch
+  }
+
+  get isLoaded(): boolean {
+    return this.#loaded !== undefined
+  }
+
+  /** Why it has no records to give, if that is an error. */
+  get problem(): ShareOutcome {
+    const errorCode = this.#loaded?.reader.errorCode
+    return errorCode === undefined ? this.#loadProblem : { errorCode, errorMessage: null }
+  }
+
+  get acquiredCount(): number {
+    return this.#loaded?.window.countIn(DeliveryState.ACQUIRED) ?? 0
+  }
+
+  get deadLetterError(): string | null {
+    return this.#loaded?.deadLetters.error ?? null
+  }
+
+  /** A session begins to use it. It stays in memory until every session has called `detach`. */
+  attach(): void {
+    this.#sessions++
+  }
+
+  /** Releases the member's records. Resolves when that is durable, or has failed. */
+  async detach(memberId: string): Promise<void> {
+    this.#sessions--
+    const loaded = this.isOpen ? this.#loaded : undefined
+    loaded?.window.release(memberId, this.#now())
+    const flushed = loaded?.window.isChanged === true ? loaded.writer.flush() : undefined
+    this.#afterChange()
+    await flushed
+  }
+
+  addWaiter(waiter: ShareWaiter): void {
+    this.#waiters.add(waiter)
+    const loaded = this.#loaded
+    if (loaded === undefined) return this.#load()
+    const nowMs = this.#context.env.clock.monotonicMs()
+    if (nowMs - this.#verifiedMs < VERIFY_INTERVAL_MS) return
+    this.#verifiedMs = nowMs
+    void loaded.writer.flush()
+  }
+
+  removeWaiter(waiter: ShareWaiter): void {
+    this.#waiters.delete(waiter)
+  }
+
+  /** Offers the available records to the waiters. */
+  wakeSoon(): void {
+    if (this.#closed) return
+    this.#wakeTimer ??= this.#context.env.timers.soon(() => {
+      this.#wakeTimer = undefined
+      this.#wake()
+    })
+  }
+
+  /** Resolves with true once the coordinator has confirmed that the state in memory is current. */
+  async verify(): Promise<boolean> {
+    return (await this.#loaded?.writer.flush()) === ErrorCode.NONE
+  }
+
+  /** Whether the log has offsets that may be acquired. */
+  hasAvailable(): boolean {
+    return this.#firstAvailable() !== undefined
+  }
+
+  availableBytes(): number {
+    const offset = this.#firstAvailable()
+    return offset === undefined ? 0 : this.#loaded!.reader.bytesFrom(offset)
+  }
+
+  /** Acquires from the batches that are in memory, and adds those to `delivered`. `admit` may refuse a batch, which ends it. */
+  acquire(
+    acquisition: Acquisition,
+    delivered: DeliveredBatches,
+    admit: (bytes: number) => boolean,
+  ): void {
+    let offset = this.#firstAvailable()
+    if (offset === undefined) return
+    const { window, reader } = this.#loaded!
+    const endOffset = this.source.endOffset(reader.readCommitted)
+    const nowMs = this.#context.env.clock.monotonicMs()
+    for (let skips = 0; offset < endOffset && !acquisition.isFull;) {
+      const batch = reader.batchAt(offset)
+      if (batch === undefined) break
+      skipOffsetsWithoutRecords(window, batch)
+      let isRefused = false
+      const isTaken = window.acquire(
+        acquisition,
+        batch.spans,
+        nowMs,
+        () => !(isRefused = !admit(batch.bytes)),
+      )
+      if (isTaken) delivered.add(batch)
+      else if (isRefused) break
+      else if (++skips === SKIPS_PER_TURN) {
+        this.wakeSoon()
+        break
+      }
+      offset = window.nextAvailable(batch.lastOffset + 1)
+    }
+    const next = window.nextAvailable()
+    if (next < Infinity) reader.discardBelow(next)
+    // Read ahead for the next consumer.
+    if (next < endOffset) reader.batchAt(next)
+    this.#settle()
+  }
+
+  /** Takes effect at once, so other consumers go on; resolves when it is durable. */
+  async acknowledge(
+    memberId: string,
+    acknowledgements: readonly Acknowledgement[],
+  ): Promise<ShareOutcome> {
+    const loaded = this.#loaded
+    if (loaded === undefined) return NO_LOCKS_HELD
+    const errorMessage = loaded.window.acknowledge(memberId, acknowledgements, this.#now())
+    if (errorMessage !== undefined)
+      return { errorCode: ErrorCode.INVALID_RECORD_STATE, errorMessage }
+    const flushed = loaded.writer.flush()
+    this.#afterChange()
+    return acknowledgementOutcome(await flushed)
+  }
+
+  onConfigsChanged(): void {
+    const loaded = this.#loaded
+    if (loaded === undefined || this.#closed) return
+    const configs = this.#configs
+    loaded.window.rules = rulesOf(configs)
+    if (loaded.reader.readCommitted !== isReadCommitted(configs)) {
+      loaded.reader.close()
+      loaded.reader = this.#newReader()
+    }
+    loaded.window.tick(this.#now())
+    this.#afterChange()
+  }
+
+  /** Its locks end with it. The next leader delivers those records again. */
+  close(): void {
+    if (this.#closed) return
+    this.#closed = true
+    this.#stopWatching()
+    this.#wakeTimer?.cancel()
+    this.#timer?.cancel()
+    this.#loaded?.reader.close()
+    this.#loaded?.deadLetters.close()
+    this.#loaded?.writer.stop()
+    this.#context.onClosed(this)
+    for (const waiter of [...this.#waiters]) waiter.wake()
+  }
+
+  get #configs(): GroupConfigs {
+    return this.#context.cluster.groupConfigs(this.id.groupId)
+  }
+
+  #now(): DeliveryTime {
+    const { clock } = this.#context.env
+    return { monotonicMs: clock.monotonicMs(), wallMs: clock.nowMs() }
+  }
+
+  #firstAvailable(): number | undefined {
+    if (this.#loaded === undefined || !this.isOpen) return undefined
+    const { window, reader } = this.#loaded
+    if (this.source.logStartOffset > window.startOffset) {
+      window.skip({ firstOffset: 0, lastOffset: this.source.logStartOffset - 1 })
+      if (window.isChanged) this.#loaded.writer.flushLater()
+    }
+    const offset = window.nextAvailable()
+    return offset < this.source.endOffset(reader.readCommitted) ? offset : undefined
+  }
+
+  #load(): void {
+    if (this.#isLoading || this.#closed) return
+    this.#isLoading = true
+    const { env, client } = this.#context
+    const { id, leaderEpoch, source } = this
+    const load = {
+      id,
+      leaderEpoch,
+      source,
+      client,
+      configs: this.#configs,
+      nowMs: env.clock.nowMs(),
+    }
+    void loadShareState(load).then((result) => {
+      if (this.#closed) return
+      if ('stateEpoch' in result) return this.#activate(result)
+      this.#loadProblem = result
+      this.#timer = env.timers.after(LOAD_RETRY_MS, () => {
+        this.#isLoading = false
+        if (this.#waiters.size > 0) this.#load()
+      })
+    })
+  }
+
+  #activate(state: ReportedState): void {
+    const { env, client, deadLetters: topics } = this.#context
+    const { id, leaderEpoch, source } = this
+    const epochs = { leaderEpoch, stateEpoch: state.stateEpoch }
+    const window = new DeliveryWindow(state, rulesOf(this.#configs), this.#now())
+    const writer = new StateWriter({
+      timers: env.timers,
+      takeUpdate: () => window.takeUpdate(),
+      write: async (update) =>
+        (await client.send(newStateCommand(StateCommandKind.WRITE, id, { ...epochs, ...update })))
+          .errorCode,
+      onWritten: (errorCode) => this.#onWritten(errorCode),
+    })
+    const deadLetters = new DeadLetterWriter({
+      ...{ env, id, source, window, topics },
+      configs: () => this.#configs,
+      flush: () => writer.flush(),
+      onArchived: () => this.#afterChange(),
+    })
+    this.#loaded = { window, writer, deadLetters, reader: this.#newReader() }
+    this.#verifiedMs = env.clock.monotonicMs()
+    this.#afterChange()
+  }
+
+  #newReader(): ShareReader {
+    const { env, cache } = this.#context
+    const readCommitted = isReadCommitted(this.#configs)
+    return new ShareReader({
+      timers: env.timers,
+      source: this.source,
+      cache,
+      readCommitted,
+      onReady: () => this.#wake(),
+    })
+  }
+
+  #onWritten(errorCode: ErrorCode): void {
+    if (errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE) return
+    if (errorCode !== ErrorCode.NONE) return this.close()
+    this.#verifiedMs = this.#context.env.clock.monotonicMs()
+    this.#closeIfUnused()
+  }
+
+  /** Records may have become available or archiving. */
+  #afterChange(): void {
+    if (this.#closed) return
+    this.#settle()
+    this.#loaded?.deadLetters.start()
+    if (this.#waiters.size > 0) this.wakeSoon()
+    this.#closeIfUnused()
+  }
+
+  /** Sees to it that changes are written and that the timer runs. */
+  #settle(): void {
+    if (this.#loaded === undefined) return
+    const { window, writer } = this.#loaded
+    if (window.isChanged) writer.flushLater()
+    if (window.nextDueMs >= this.#timerDueMs) return
+    const { clock, timers } = this.#context.env
+    this.#timer?.cancel()
+    this.#timerDueMs = window.nextDueMs
+    this.#timer = timers.after(
+      Math.max(1, Math.ceil(window.nextDueMs - clock.monotonicMs())),
+      () => {
+        this.#timerDueMs = Infinity
+        window.tick(this.#now())
+        this.#afterChange()
+      },
+    )
+  }
+
+  #closeIfUnused(): void {
+    if (this.#sessions > 0) return
+    const loaded = this.#loaded
+    if (loaded === undefined || (loaded.writer.isIdle && loaded.deadLetters.isIdle)) this.close()
+  }
+
+  #wake(): void {
+    if (!this.isOpen) return this.close()
+    for (const waiter of [...this.#waiters]) {
+      if (!this.hasAvailable()) return
+      waiter.wake()
+    }
+  }
+}
+
+function skipOffsetsWithoutRecords(window: DeliveryWindow, batch: OfferedBatch): void {
+  let next = batch.firstOffset
+  for (const { firstOffset, lastOffset } of batch.spans) {
+    if (firstOffset > next) window.skip({ firstOffset: next, lastOffset: firstOffset - 1 })
+    next = lastOffset + 1
+  }
+  if (next <= batch.lastOffset) window.skip({ firstOffset: next, lastOffset: batch.lastOffset })
+}
+
+function acknowledgementOutcome(errorCode: ErrorCode): ShareOutcome {
+  if (errorCode === ErrorCode.NONE) return SHARE_SUCCESS
+  if (errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE) {
+    const errorMessage =
+      'The share coordinator did not confirm the acknowledgement in time. It may still take effect.'
+    return { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage }
+  }
+  const errorMessage =
+    "The partition has a new leader, or the group's offsets were reset or deleted."
+  return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage }
+}
+
+function isReadCommitted(configs: GroupConfigs): boolean {
+  return configs['share.isolation.level'] === 'read_committed'
+}
+
+function rulesOf(configs: GroupConfigs): DeliveryRules {
+  return {
+    lockMs: configs['share.record.lock.duration.ms'],
+    deliveryLimit: configs['share.delivery.count.limit'],
+    locksMax: configs['share.partition.max.record.locks'],
+    mayRenew: configs['share.renew.acknowledge.enable'],
+    hasDeadLetterTopic: configs['errors.deadletterqueue.topic.name'] !== '',
+    backoffMs: configs['chronik.share.retry.backoff.ms'],
+    backoffMaxMs: configs['chronik.share.retry.backoff.max.ms'],
+  }
+}

@@ -1,0 +1,43 @@
+// The share partitions that this node has in memory: those of the partitions that it leads, while sessions use them.
+
+import { type SharePartitionId, sharePartitionKey, type ShareSource } from '../ports.ts'
+import { SharePartition, type SharePartitionContext } from './share-partition.ts'
+
+export class SharePartitions {
+  readonly #context: SharePartitionContext
+  readonly #all = new Map<string, SharePartition>()
+
+  constructor(context: Omit<SharePartitionContext, 'onClosed'>) {
+    this.#context = { ...context, onClosed: ({ id }) => this.#all.delete(sharePartitionKey(id)) }
+  }
+
+  all(): Iterable<SharePartition> {
+    return this.#all.values()
+  }
+
+  get(id: SharePartitionId): SharePartition | undefined {
+    const partition = this.#all.get(sharePartitionKey(id))
+    return partition?.isOpen === true ? partition : undefined
+  }
+
+  /** The caller must attach a session to it. Undefined unless this node leads the partition. */
+  open(id: SharePartitionId, source: ShareSource): SharePartition | undefined {
+    const { leaderEpoch } = source
+    if (leaderEpoch === undefined) return undefined
+    const key = sharePartitionKey(id)
+    this.#closeIfDeposed(key)
+    const partition =
+      this.#all.get(key) ?? new SharePartition(id, source, leaderEpoch, this.#context)
+    this.#all.set(key, partition)
+    return partition
+  }
+
+  close(): void {
+    for (const partition of [...this.#all.values()]) partition.close()
+  }
+
+  #closeIfDeposed(key: string): void {
+    const known = this.#all.get(key)
+    if (known?.isOpen === false) known.close()
+  }
+}

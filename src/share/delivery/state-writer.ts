@@ -1,0 +1,101 @@
+// Makes the changes of one share partition durable, by group commit: a write carries everything that changed since the previous one,
+// whichever requests caused it. A few writes may be in flight, because the coordinator merges them in any order.
+
+import type { Timer, Timers } from '../../env/env.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { type DeliveryProgress, mergeProgress } from '../state/share-state.ts'
+
+export interface StateWriterOptions {
+  readonly timers: Timers
+  readonly takeUpdate: () => DeliveryProgress
+  /** Resolves with 0, COORDINATOR_NOT_AVAILABLE for an unknown outcome, or why this writer is fenced. */
+  readonly write: (update: DeliveryProgress) => Promise<ErrorCode>
+  /** A write has ended. Unless it succeeded or its outcome is unknown, nothing more is written. */
+  readonly onWritten: (errorCode: ErrorCode) => void
+}
+
+const WRITES_IN_FLIGHT_MAX = 3
+/** How long a change that nobody waits for may wait for another write to carry it. */
+const LINGER_MS = 50
+
+export class StateWriter {
+  readonly #options: StateWriterOptions
+  readonly #inFlight = new Set<Promise<ErrorCode>>()
+  /** The next write, once somebody wants it. */
+  #next: PromiseWithResolvers<ErrorCode> | undefined
+  #isScheduled = false
+  #linger: Timer | undefined
+  /** Of writes whose outcome is unknown; the next write repeats it. */
+  #unconfirmed: DeliveryProgress | undefined
+  #fencedBy: ErrorCode | undefined
+  #stopped = false
+
+  constructor(options: StateWriterOptions) {
+    this.#options = options
+  }
+
+  /** Everything that it was told of is durable. */
+  get isIdle(): boolean {
+    return this.#inFlight.size === 0 && this.#next === undefined && this.#linger === undefined
+  }
+
+  /**
+   * Resolves with 0 once every change so far is durable. It always takes a write that begins after the call, so success also proves that
+   * no later leader has read the state, and that the state was not reset.
+   */
+  flush(): Promise<ErrorCode> {
+    this.#next ??= Promise.withResolvers()
+    this.#schedule()
+    return this.#next.promise
+  }
+
+  flushLater(): void {
+    if (this.#next !== undefined || this.#stopped) return
+    this.#linger ??= this.#options.timers.after(LINGER_MS, () => void this.flush())
+  }
+
+  /** What has changed is still written once: it counts unless the next leader has read the state already. */
+  stop(): void {
+    this.#stopped = true
+    if (this.#linger !== undefined) void this.flush()
+  }
+
+  #schedule(): void {
+    this.#linger?.cancel()
+    this.#linger = undefined
+    if (this.#isScheduled || this.#inFlight.size >= WRITES_IN_FLIGHT_MAX) return
+    this.#isScheduled = true
+    this.#options.timers.soon(() => {
+      const { resolve } = this.#next!
+      this.#next = undefined
+      this.#isScheduled = false
+      resolve(this.#fencedBy ?? this.#write())
+    })
+  }
+
+  /** A caller may rely on changes that an earlier write carries, so this one succeeds only with them. */
+  async #write(): Promise<ErrorCode> {
+    const taken = this.#options.takeUpdate()
+    const update = this.#unconfirmed === undefined ? taken : mergeProgress(this.#unconfirmed, taken)
+    this.#unconfirmed = undefined
+    const written = this.#options.write(update).then((errorCode) => {
+      this.#inFlight.delete(written)
+      this.#ended(update, errorCode)
+      return errorCode
+    })
+    this.#inFlight.add(written)
+    const errorCodes = await Promise.all(this.#inFlight)
+    return errorCodes.find((errorCode) => errorCode !== ErrorCode.NONE) ?? ErrorCode.NONE
+  }
+
+  #ended(update: DeliveryProgress, errorCode: ErrorCode): void {
+    if (errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE) {
+      this.#unconfirmed = mergeProgress(this.#unconfirmed ?? update, update)
+      this.flushLater()
+    } else if (errorCode !== ErrorCode.NONE) {
+      this.#fencedBy = errorCode
+    }
+    if (this.#next !== undefined) this.#schedule()
+    this.#options.onWritten(errorCode)
+  }
+}

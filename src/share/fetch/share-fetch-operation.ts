@@ -1,0 +1,249 @@
+// The fetch of one ShareFetch request, from its arrival to its records.
+//
+//   the request's acknowledgements are durable → leadership is confirmed → acquire → nothing? wait in line for records or the deadline
+//
+// Records are acquired last, just before the response leaves. So no lock is held while this request waits for a disk or another node,
+// and an acquisition never has to be undone. A deposed leader must not deliver what its successor has seen accepted, so each partition's
+// leadership is confirmed once after the request arrived: by the write of its acknowledgements, or else by a read barrier (law R9).
+
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { ShareTopicPartition } from '../../protocol/share-state-port.ts'
+import {
+  type AcquiredOffsets,
+  Acquisition,
+  type AcquisitionRequest,
+} from '../delivery/acquisition.ts'
+import { DeliveredBatches } from '../delivery/cached-read.ts'
+import type { SharePartition, ShareWaiter } from '../delivery/share-partition.ts'
+import type { SharePartitions } from '../delivery/share-partitions.ts'
+import { SHARE_SUCCESS, type ShareOutcome, type ShareSource } from '../ports.ts'
+import type { ShareAttachment, ShareSession } from './share-sessions.ts'
+
+/** The connection that a request came on. */
+export interface ShareCaller {
+  /** The partition, if this node has it and the caller may read it for the group; otherwise why not. */
+  access(partition: ShareTopicPartition): ShareSource | ErrorCode
+  /** Charges the bytes to the caller's quota; false if it is used up. */
+  mayFetch(bytes: number): boolean
+  onConnectionClosed(callback: () => void): () => void
+}
+
+/** Calls back after the delay, or earlier when ACLs change or the node stops. Returns the way to cancel it. */
+export type LongPoll = (delayMs: number, callback: () => void) => () => void
+
+export interface AcquisitionLimits extends Omit<AcquisitionRequest, 'memberId'> {
+  readonly maxWaitMs: number
+  readonly minBytes: number
+  readonly maxBytes: number
+}
+
+export interface ShareFetchOperationOptions {
+  readonly longPoll: LongPoll
+  readonly partitions: SharePartitions
+  readonly session: ShareSession
+  readonly caller: ShareCaller
+  readonly limits: AcquisitionLimits
+  /** The request's acknowledgements, by `topicPartitionKey`. */
+  readonly acknowledged: ReadonlyMap<string, Promise<ShareOutcome>>
+}
+
+/** Of a partition with records or an error. */
+export interface FetchedShare extends ShareTopicPartition {
+  readonly outcome: ShareOutcome
+  readonly acquired: readonly AcquiredOffsets[]
+  readonly batches: DeliveredBatches | undefined
+}
+
+interface Target {
+  readonly key: string
+  readonly of: ShareTopicPartition
+  attachment: ShareAttachment | undefined
+  errorCode: ErrorCode
+  isConfirmed: boolean
+}
+
+export class ShareFetchOperation implements ShareWaiter {
+  readonly #options: ShareFetchOperationOptions
+  readonly #targets: Target[]
+  readonly #result = Promise.withResolvers<FetchedShare[]>()
+  readonly #fetched: FetchedShare[] = []
+  /** Writes and read barriers that the acquisition waits for. */
+  #outstanding = 0
+  #cancelDeadline: (() => void) | undefined
+  /** It responds without waiting for more records. */
+  #isDue: boolean
+  #isFinished = false
+
+  constructor(options: ShareFetchOperationOptions) {
+    this.#options = options
+    this.#isDue = options.limits.maxWaitMs <= 0 || options.session.partitions.size === 0
+    this.#targets = Array.from(options.session.partitions, ([key, of]) => ({
+      ...{ key, of, attachment: undefined, errorCode: ErrorCode.NONE, isConfirmed: false },
+    }))
+  }
+
+  run(): Promise<FetchedShare[]> {
+    const { session, limits, longPoll, acknowledged } = this.#options
+    session.interrupt = () => this.#finish()
+    if (!this.#isDue) {
+      this.#cancelDeadline = longPoll(limits.maxWaitMs, () => {
+        this.#isDue = true
+        this.wake()
+      })
+    }
+    for (const target of this.#targets) {
+      this.#attach(target)
+      const outcome = acknowledged.get(target.key)
+      if (outcome === undefined) this.#confirmIfWanted(target)
+      else
+        this.#await(outcome, ({ errorCode }) => (target.isConfirmed = errorCode === ErrorCode.NONE))
+    }
+    // The response waits for those of forgotten partitions, too.
+    if (acknowledged.size > 0) this.#await(Promise.all(acknowledged.values()), () => undefined)
+    this.wake()
+    return this.#result.promise
+  }
+
+  wake(): void {
+    if (this.#isFinished || this.#outstanding > 0) return
+    for (const target of this.#targets) {
+      if (target.attachment?.partition.isOpen === false) this.#attach(target)
+      this.#confirmIfWanted(target)
+    }
+    if (this.#outstanding > 0) return
+    const ready = this.#targets.filter(isDeliverable)
+    const isDue = (): boolean =>
+      this.#isDue || this.#targets.some(({ errorCode }) => errorCode !== ErrorCode.NONE)
+    if (isDue() || this.#hasMinBytes(ready)) this.#acquire(ready)
+    if (this.#fetched.length > 0 || isDue()) this.#finish()
+  }
+
+  #attach(target: Target): void {
+    const { session, partitions, caller } = this.#options
+    target.attachment?.partition.removeWaiter(this)
+    target.attachment = undefined
+    target.isConfirmed = false
+    const source = caller.access(target.of)
+    if (typeof source === 'number') {
+      target.errorCode = source
+      return
+    }
+    const attached = session.attachment(target.key)
+    const partition =
+      attached?.partition ?? partitions.open({ ...target.of, groupId: session.groupId }, source)
+    if (partition === undefined) {
+      target.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER
+      return
+    }
+    target.attachment = attached ?? session.attach(target.key, partition)
+    partition.addWaiter(this)
+  }
+
+  /** Idle partitions need no confirmation, so an idle consumer causes no traffic between nodes. */
+  #confirmIfWanted(target: Target): void {
+    const { attachment } = target
+    if (attachment === undefined || target.errorCode !== ErrorCode.NONE) return
+    const { partition } = attachment
+    if (attachment.verification === 'needed' && partition.isLoaded) this.#verify(attachment)
+    if (target.isConfirmed || !partition.hasAvailable()) return
+    this.#await(partition.source.confirmLeadership(), (errorCode) => {
+      target.isConfirmed = errorCode === ErrorCode.NONE
+      if (!target.isConfirmed) target.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER
+    })
+  }
+
+  /** In the background, so that a coordinator that is down holds up no other partition. It may outlive this request. */
+  #verify(attachment: ShareAttachment): void {
+    attachment.verification = 'running'
+    void attachment.partition.verify().then((isVerified) => {
+      attachment.verification = isVerified ? 'done' : 'needed'
+      attachment.partition.wakeSoon()
+    })
+  }
+
+  #await<T>(promise: Promise<T>, onResolved: (value: T) => void): void {
+    this.#outstanding++
+    void promise.then((value) => {
+      onResolved(value)
+      this.#outstanding--
+      this.wake()
+    })
+  }
+
+  #hasMinBytes(ready: readonly Target[]): boolean {
+    const { minBytes, maxBytes } = this.#options.limits
+    if (minBytes <= 1) return true
+    const bytes = ready.reduce(
+      (sum, target) => sum + target.attachment!.partition.availableBytes(),
+      0,
+    )
+    return bytes >= Math.min(minBytes, maxBytes)
+  }
+
+  #acquire(ready: readonly Target[]): void {
+    const { session, caller, limits } = this.#options
+    let { maxRecords } = limits
+    let bytes = 0
+    const admit = (batchBytes: number): boolean => {
+      // KIP-74: the first batch goes out even if it exceeds the limit.
+      if (bytes > 0 && bytes + batchBytes > limits.maxBytes) return false
+      if (!caller.mayFetch(batchBytes)) {
+        this.#isDue = true
+        return false
+      }
+      bytes += batchBytes
+      return true
+    }
+    for (const target of ready) {
+      if (maxRecords <= 0) break
+      // ACLs may have changed while the request waited.
+      const source = caller.access(target.of)
+      if (typeof source === 'number') {
+        target.errorCode = source
+        continue
+      }
+      const acquisition = new Acquisition({ ...limits, maxRecords, memberId: session.memberId })
+      const batches = new DeliveredBatches()
+      target.attachment!.partition.acquire(acquisition, batches, admit)
+      if (acquisition.count === 0) continue
+      maxRecords -= acquisition.count
+      source.countFetched(batches.bytes)
+      this.#fetched.push({
+        ...target.of,
+        outcome: SHARE_SUCCESS,
+        acquired: acquisition.spans,
+        batches,
+      })
+      session.partitions.delete(target.key)
+      session.partitions.set(target.key, target.of)
+      this.#leave(target)
+    }
+  }
+
+  #leave(target: Target): SharePartition | undefined {
+    const partition = target.attachment?.partition
+    partition?.removeWaiter(this)
+    target.attachment = undefined
+    return partition
+  }
+
+  #finish(): void {
+    this.#isFinished = true
+    this.#options.session.interrupt = undefined
+    this.#cancelDeadline?.()
+    for (const target of this.#targets) {
+      const { errorCode } = target
+      const problem = this.#leave(target)?.problem ?? SHARE_SUCCESS
+      const outcome = errorCode === ErrorCode.NONE ? problem : { errorCode, errorMessage: null }
+      if (outcome.errorCode === ErrorCode.NONE) continue
+      this.#fetched.push({ ...target.of, outcome, acquired: [], batches: undefined })
+    }
+    this.#result.resolve(this.#fetched)
+  }
+}
+
+function isDeliverable({ attachment, isConfirmed, errorCode }: Target): boolean {
+  if (attachment?.verification !== 'done' || !isConfirmed || errorCode !== ErrorCode.NONE)
+    return false
+  return attachment.partition.hasAvailable()
+}

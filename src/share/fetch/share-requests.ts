@@ -1,0 +1,240 @@
+// ShareFetch and ShareAcknowledge on the leader of their partitions: the session, the acknowledgements, then the fetch.
+
+import type { BoundLog } from '../../env/bound-log.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { RequestOf } from '../../protocol/message.ts'
+import {
+  type shareAcknowledge,
+  ShareSessionEpoch,
+} from '../../protocol/messages/share-acknowledge.ts'
+import { ShareAcquireMode, type shareFetch } from '../../protocol/messages/share-fetch.ts'
+import type { ShareTopicPartition } from '../../protocol/share-state-port.ts'
+import {
+  type Acknowledgement,
+  type AcknowledgementBatch,
+  parseAcknowledgements,
+} from '../delivery/acknowledgements.ts'
+import { NO_LOCKS_HELD } from '../delivery/share-partition.ts'
+import type { SharePartitions } from '../delivery/share-partitions.ts'
+import { SHARE_SUCCESS, type ShareCluster, type ShareOutcome } from '../ports.ts'
+import {
+  type FetchedShare,
+  type LongPoll,
+  type ShareCaller,
+  ShareFetchOperation,
+} from './share-fetch-operation.ts'
+import { ShareSession, ShareSessions, topicPartitionKey } from './share-sessions.ts'
+
+type Identified<Request> = Request & { readonly groupId: string; readonly memberId: string }
+type FetchRequest = Identified<RequestOf<typeof shareFetch>>
+type AcknowledgeRequest = Identified<RequestOf<typeof shareAcknowledge>>
+
+export interface SharePartitionResult extends ShareTopicPartition {
+  readonly acknowledged: ShareOutcome
+  readonly fetched: FetchedShare | undefined
+}
+
+export interface ShareRequestResult extends ShareOutcome {
+  /** Those that the request names, and those of the session that have records or an error. */
+  readonly partitions: readonly SharePartitionResult[]
+}
+
+export interface ShareRequestsOptions {
+  readonly cluster: Pick<ShareCluster, 'brokerConfigs'>
+  readonly partitions: SharePartitions
+  readonly bounds: BoundLog
+  readonly longPoll: LongPoll
+  /** Told the acknowledgements that are durable. */
+  readonly onAcknowledged: (acknowledgements: readonly Acknowledgement[]) => void
+}
+
+interface Named {
+  readonly of: ShareTopicPartition
+  readonly batches: AcknowledgementBatch[]
+}
+
+export class ShareRequests {
+  readonly sessions: ShareSessions
+  readonly #options: ShareRequestsOptions
+
+  constructor(options: ShareRequestsOptions) {
+    this.#options = options
+    this.sessions = new ShareSessions(() => options.cluster.brokerConfigs(), options.bounds)
+  }
+
+  /** The session and the acknowledgements take effect before it returns, so requests of one connection keep their order. */
+  async fetch(request: FetchRequest, caller: ShareCaller): Promise<ShareRequestResult> {
+    const { cluster, partitions, longPoll } = this.#options
+    const named = namedIn(request)
+    const problem = fetchProblem(request, named)
+    if (problem !== undefined)
+      return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: problem, partitions: [] }
+    const session = this.#begin(request, caller, {
+      added: Array.from(named.values(), ({ of }) => of),
+      forgotten: request.forgottenTopicsData.flatMap(({ topicId, partitions: indexes }) =>
+        indexes.map((partition) => ({ topicId, partition })),
+      ),
+    })
+    if (!(session instanceof ShareSession)) return this.#refuse(session, request, caller)
+    const acknowledged = this.#acknowledgeAll(session, named, request, caller)
+    if (request.shareSessionEpoch === ShareSessionEpoch.CLOSE) await this.sessions.close(session)
+    else if (request.maxRecords > 0) {
+      const limits = {
+        ...{ maxWaitMs: request.maxWaitMs, minBytes: request.minBytes },
+        ...{ maxRecords: request.maxRecords, batchSize: request.batchSize },
+        maxBytes: Math.min(request.maxBytes, cluster.brokerConfigs()['fetch.max.bytes']),
+        isRecordLimit: request.shareAcquireMode === ShareAcquireMode.RECORD_LIMIT,
+      }
+      const operation = new ShareFetchOperation({
+        longPoll,
+        partitions,
+        session,
+        caller,
+        limits,
+        acknowledged,
+      })
+      return resultOf(named, acknowledged, await operation.run())
+    }
+    return resultOf(named, acknowledged, [])
+  }
+
+  async acknowledge(request: AcknowledgeRequest, caller: ShareCaller): Promise<ShareRequestResult> {
+    if (request.shareSessionEpoch === ShareSessionEpoch.OPEN) {
+      const errorMessage = 'Only ShareFetch can open a share session.'
+      return { errorCode: ErrorCode.INVALID_SHARE_SESSION_EPOCH, errorMessage, partitions: [] }
+    }
+    const session = this.#begin(request, caller, { added: [], forgotten: [] })
+    if (!(session instanceof ShareSession)) return { ...session, partitions: [] }
+    const named = namedIn(request)
+    const acknowledged = this.#acknowledgeAll(session, named, request, caller)
+    if (request.shareSessionEpoch === ShareSessionEpoch.CLOSE) await this.sessions.close(session)
+    return resultOf(named, acknowledged, [])
+  }
+
+  #begin(
+    { groupId, memberId, shareSessionEpoch: epoch }: AcknowledgeRequest,
+    { onConnectionClosed }: ShareCaller,
+    changes: Record<'added' | 'forgotten', readonly ShareTopicPartition[]>,
+  ): ShareSession | ShareOutcome {
+    return this.sessions.begin({ groupId, memberId, epoch, onConnectionClosed, ...changes })
+  }
+
+  /** As in Kafka, a full node responds only after `maxWaitMs`, because clients try again at once. */
+  async #refuse(
+    refusal: ShareOutcome,
+    { maxWaitMs }: FetchRequest,
+    caller: ShareCaller,
+  ): Promise<ShareRequestResult> {
+    if (refusal.errorCode === ErrorCode.SHARE_SESSION_LIMIT_REACHED && maxWaitMs > 0) {
+      const { promise, resolve } = Promise.withResolvers<void>()
+      const cancel = this.#options.longPoll(maxWaitMs, resolve)
+      const forget = caller.onConnectionClosed(resolve)
+      await promise
+      cancel()
+      forget()
+    }
+    return { ...refusal, partitions: [] }
+  }
+
+  #acknowledgeAll(
+    session: ShareSession,
+    named: ReadonlyMap<string, Named>,
+    { isRenewAck }: AcknowledgeRequest,
+    caller: ShareCaller,
+  ): Map<string, Promise<ShareOutcome>> {
+    const outcomes = new Map<string, Promise<ShareOutcome>>()
+    for (const [key, { of, batches }] of named) {
+      if (batches.length === 0) continue
+      outcomes.set(
+        key,
+        this.#acknowledgeOne(
+          session,
+          key,
+          caller.access(of),
+          parseAcknowledgements(batches, isRenewAck),
+        ),
+      )
+    }
+    return outcomes
+  }
+
+  async #acknowledgeOne(
+    session: ShareSession,
+    key: string,
+    source: ReturnType<ShareCaller['access']>,
+    acknowledgements: readonly Acknowledgement[] | string,
+  ): Promise<ShareOutcome> {
+    if (typeof source === 'number') return { errorCode: source, errorMessage: null }
+    if (typeof acknowledgements === 'string')
+      return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: acknowledgements }
+    if (source.leaderEpoch === undefined)
+      return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null }
+    const partition = session.attachment(key)?.partition
+    if (partition === undefined) return NO_LOCKS_HELD
+    const outcome = await partition.acknowledge(session.memberId, acknowledgements)
+    if (outcome.errorCode === ErrorCode.NONE) this.#options.onAcknowledged(acknowledgements)
+    return outcome
+  }
+}
+
+/** By `topicPartitionKey`. */
+function namedIn({ topics }: AcknowledgeRequest): Map<string, Named> {
+  const named = new Map<string, Named>()
+  for (const { topicId, partitions } of topics) {
+    for (const { partitionIndex, acknowledgementBatches } of partitions) {
+      const of = { topicId, partition: partitionIndex }
+      const key = topicPartitionKey(of)
+      const entry: Named = named.get(key) ?? { of, batches: [] }
+      for (const batch of acknowledgementBatches) entry.batches.push(batch)
+      named.set(key, entry)
+    }
+  }
+  return named
+}
+
+function fetchProblem(
+  request: FetchRequest,
+  named: ReadonlyMap<string, Named>,
+): string | undefined {
+  const { maxBytes, minBytes, maxRecords, maxWaitMs, shareAcquireMode: mode } = request
+  if (
+    request.isRenewAck &&
+    [maxBytes, minBytes, maxRecords, maxWaitMs].some((limit) => limit !== 0)
+  ) {
+    return 'A request that renews locks must set MaxBytes, MinBytes, MaxRecords and MaxWaitMs to 0.'
+  }
+  if (mode !== ShareAcquireMode.BATCH_OPTIMIZED && mode !== ShareAcquireMode.RECORD_LIMIT) {
+    return `The acquire mode ${mode} is unknown.`
+  }
+  const isOpening = request.shareSessionEpoch === ShareSessionEpoch.OPEN
+  if (isOpening && [...named.values()].some(({ batches }) => batches.length > 0)) {
+    return 'A request that opens a share session must not carry acknowledgements.'
+  }
+  return undefined
+}
+
+async function resultOf(
+  named: ReadonlyMap<string, Named>,
+  acknowledged: ReadonlyMap<string, Promise<ShareOutcome>>,
+  fetched: readonly FetchedShare[],
+): Promise<ShareRequestResult> {
+  const results = new Map<string, SharePartitionResult>()
+  for (const [key, { of }] of named) {
+    results.set(key, {
+      ...of,
+      acknowledged: (await acknowledged.get(key)) ?? SHARE_SUCCESS,
+      fetched: undefined,
+    })
+  }
+  for (const one of fetched) {
+    const key = topicPartitionKey(one)
+    const outcome = results.get(key)?.acknowledged ?? SHARE_SUCCESS
+    results.set(key, {
+      topicId: one.topicId,
+      partition: one.partition,
+      acknowledged: outcome,
+      fetched: one,
+    })
+  }
+  return { ...SHARE_SUCCESS, partitions: [...results.values()] }
+}

@@ -1,0 +1,182 @@
+// Share sessions (KIP-932): the partitions that a member fetches from this node, and the share partitions in which it may hold locks.
+// A session ends when its client closes it or its connection is lost, and its records are released then.
+
+import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
+import type { BoundLog } from '../../env/bound-log.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { ShareSessionEpoch } from '../../protocol/messages/share-acknowledge.ts'
+import type { ShareTopicPartition } from '../../protocol/share-state-port.ts'
+import type { SharePartition } from '../delivery/share-partition.ts'
+import type { ShareOutcome } from '../ports.ts'
+
+const EPOCH_MAX = 2 ** 31 - 1
+
+/** A session's use of a share partition. */
+export interface ShareAttachment {
+  readonly partition: SharePartition
+  /** A share partition that was in memory already may predate a reset of the group's offsets. */
+  verification: 'needed' | 'running' | 'done'
+}
+
+export function topicPartitionKey({ topicId, partition }: ShareTopicPartition): string {
+  return `${topicId}${partition}`
+}
+
+export class ShareSession {
+  readonly groupId: string
+  readonly memberId: string
+  /** What it fetches, by `topicPartitionKey`. A partition that was served goes to the end. */
+  readonly partitions = new Map<string, ShareTopicPartition>()
+  /** Forgotten partitions stay here, because their records may still be acknowledged. */
+  readonly #attachments = new Map<string, ShareAttachment>()
+  /** Of the next request. */
+  epoch = 1
+  /** Ends the fetch in progress, which then acquires nothing. */
+  interrupt: (() => void) | undefined
+  forgetConnection: (() => void) | undefined
+
+  constructor(groupId: string, memberId: string) {
+    this.groupId = groupId
+    this.memberId = memberId
+  }
+
+  /** Undefined also where the share partition has closed since. */
+  attachment(key: string): ShareAttachment | undefined {
+    const attachment = this.#attachments.get(key)
+    if (attachment === undefined || attachment.partition.isOpen) return attachment
+    this.#attachments.delete(key)
+    return undefined
+  }
+
+  attach(key: string, partition: SharePartition): ShareAttachment {
+    const attachment: ShareAttachment = {
+      partition,
+      verification: partition.isLoaded ? 'needed' : 'done',
+    }
+    partition.attach()
+    this.#attachments.set(key, attachment)
+    return attachment
+  }
+
+  /** The member opens its session again. As in Kafka, it keeps its locks. */
+  restart(): void {
+    this.epoch = 1
+    this.partitions.clear()
+    for (const attachment of this.#attachments.values()) attachment.verification = 'needed'
+  }
+
+  async detachAll(): Promise<void> {
+    const attachments = [...this.#attachments.values()]
+    this.#attachments.clear()
+    await Promise.all(attachments.map(({ partition }) => partition.detach(this.memberId)))
+  }
+}
+
+export interface SessionRequest {
+  readonly groupId: string
+  readonly memberId: string
+  readonly epoch: number
+  readonly added: readonly ShareTopicPartition[]
+  readonly forgotten: readonly ShareTopicPartition[]
+  readonly onConnectionClosed: (callback: () => void) => () => void
+}
+
+export class ShareSessions {
+  readonly #configs: () => BrokerConfigs
+  readonly #bounds: BoundLog
+  readonly #all = new Map<string, ShareSession>()
+  #partitionCount = 0
+
+  constructor(configs: () => BrokerConfigs, bounds: BoundLog) {
+    this.#configs = configs
+    this.#bounds = bounds
+  }
+
+  get size(): number {
+    return this.#all.size
+  }
+
+  /** Checks the request's epoch, and opens or updates the session. A refused request changes nothing. */
+  begin(request: SessionRequest): ShareSession | ShareOutcome {
+    const known = this.#all.get(sessionKey(request))
+    const isOpening = request.epoch === ShareSessionEpoch.OPEN
+    const refusal = isOpening
+      ? this.#refusalToOpen(known, request)
+      : this.#refusalToContinue(known, request)
+    if (refusal !== undefined) return refusal
+    const session = known ?? new ShareSession(request.groupId, request.memberId)
+    session.interrupt?.()
+    if (request.epoch === ShareSessionEpoch.CLOSE) return session
+    this.#partitionCount -= session.partitions.size
+    if (isOpening) {
+      session.restart()
+      session.forgetConnection?.()
+      session.forgetConnection = request.onConnectionClosed(() => {
+        session.forgetConnection = undefined
+        void this.close(session)
+      })
+      this.#all.set(sessionKey(request), session)
+    } else {
+      session.epoch = session.epoch === EPOCH_MAX ? 1 : session.epoch + 1
+    }
+    for (const added of request.added) session.partitions.set(topicPartitionKey(added), added)
+    for (const forgotten of request.forgotten)
+      session.partitions.delete(topicPartitionKey(forgotten))
+    this.#partitionCount += session.partitions.size
+    return session
+  }
+
+  /** Releases its records. Resolves when that is durable, or has failed. */
+  close(session: ShareSession): Promise<void> {
+    this.#all.delete(sessionKey(session))
+    this.#partitionCount -= session.partitions.size
+    session.interrupt?.()
+    session.forgetConnection?.()
+    return session.detachAll()
+  }
+
+  #refusalToOpen(
+    known: ShareSession | undefined,
+    { added }: SessionRequest,
+  ): ShareOutcome | undefined {
+    const sessions = this.#all.size + (known === undefined ? 1 : 0)
+    const partitions = this.#partitionCount - (known?.partitions.size ?? 0) + added.length
+    return (
+      this.#refusalAbove('group.share.max.share.sessions', sessions) ??
+      this.#refusalAbove('chronik.share.session.partitions.max', partitions)
+    )
+  }
+
+  #refusalToContinue(
+    known: ShareSession | undefined,
+    { epoch, added }: SessionRequest,
+  ): ShareOutcome | undefined {
+    if (known === undefined)
+      return { errorCode: ErrorCode.SHARE_SESSION_NOT_FOUND, errorMessage: null }
+    if (epoch === ShareSessionEpoch.CLOSE) return undefined
+    if (epoch !== known.epoch) {
+      const errorMessage = `The share session expects epoch ${known.epoch}, not ${epoch}.`
+      return { errorCode: ErrorCode.INVALID_SHARE_SESSION_EPOCH, errorMessage }
+    }
+    const fresh = added.filter((partition) => !known.partitions.has(topicPartitionKey(partition)))
+    return this.#refusalAbove(
+      'chronik.share.session.partitions.max',
+      this.#partitionCount + fresh.length,
+    )
+  }
+
+  #refusalAbove(
+    setting: 'group.share.max.share.sessions' | 'chronik.share.session.partitions.max',
+    count: number,
+  ): ShareOutcome | undefined {
+    const max = this.#configs()[setting]
+    if (count <= max) return undefined
+    this.#bounds.refused('a share session', setting, max)
+    const errorMessage = `This node has reached its limit of ${max} (${setting}).`
+    return { errorCode: ErrorCode.SHARE_SESSION_LIMIT_REACHED, errorMessage }
+  }
+}
+
+function sessionKey({ groupId, memberId }: Pick<SessionRequest, 'groupId' | 'memberId'>): string {
+  return `${memberId.length}:${memberId}${groupId}`
+}

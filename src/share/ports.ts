@@ -1,0 +1,88 @@
+// What share partitions need from the rest of the node: the partitions that they deliver from, the cluster's metadata, and RPC.
+
+import type { BrokerConfigs } from '../base/config/broker-configs.ts'
+import type { GroupConfigs } from '../base/config/group-configs.ts'
+import type { NodeId } from '../base/brand.ts'
+import type { Calls } from '../cluster/calls.ts'
+import type { ErrorCode } from '../protocol/error-codes.ts'
+import type { ShareTopicPartition } from '../protocol/share-state-port.ts'
+import type { StoredBytes } from '../storage/store.ts'
+
+export interface SharePartitionId extends ShareTopicPartition {
+  readonly groupId: string
+}
+
+/** Also Kafka's key of a share partition, whose hash selects the partition of `__share_group_state`. */
+export function sharePartitionKey({ groupId, topicId, partition }: SharePartitionId): string {
+  return `${groupId}:${topicId}:${partition}`
+}
+
+export interface ShareOutcome {
+  readonly errorCode: ErrorCode
+  readonly errorMessage: string | null
+}
+
+export const SHARE_SUCCESS: ShareOutcome = { errorCode: 0, errorMessage: null }
+
+export interface SourceRead {
+  readonly errorCode: ErrorCode
+  /** Offsets between the requested one and the first batch (or `next`, where there is no batch) hold no records. */
+  readonly records: StoredBytes | undefined
+  /** The aborted transactions that overlap the batches; empty unless the read was `read_committed`. */
+  readonly aborted: readonly { readonly producerId: number; readonly firstOffset: number }[]
+  /** Set in place of `records` where they are in tiered storage. Never rejects. */
+  readonly readRemote?: () => Promise<SourceRead>
+}
+
+/** This node's replica of a partition. */
+export interface ShareSource {
+  readonly topic: string
+  /** Undefined unless this node leads the partition. */
+  readonly leaderEpoch: number | undefined
+  readonly logStartOffset: number
+  /** A restore is filling the log; nothing may be delivered. */
+  readonly isRestoring: boolean
+  /** The high watermark, or the last stable offset; -1 while that is not known. */
+  endOffset(readCommitted: boolean): number
+  /** At least one batch, if there is any below `endOffset`. */
+  read(from: number, maxBytes: number, readCommitted: boolean): SourceRead | Promise<SourceRead>
+  /** The offset of the first record at or after the time; -1 if there is none. */
+  offsetAt(timestampMs: number): Promise<{ readonly error: ErrorCode; readonly offset: number }>
+  /** Resolves with 0 once a majority has confirmed this leadership, and `endOffset` is not stale (law R9). */
+  confirmLeadership(): Promise<ErrorCode>
+  /** `onProgress` is called when an offset or the leadership changes, while the log takes a step. Returns the way to stop it. */
+  watch(onProgress: () => void): () => void
+  countFetched(bytes: number): void
+  /** Appends a batch as a producer with `acks=all` would, and resolves when it is committed. */
+  append(batch: Uint8Array): Promise<ShareOutcome>
+}
+
+export interface ShareTopic {
+  readonly topicId: string
+  readonly name: string
+  readonly partitionCount: number
+  /** `errors.deadletterqueue.group.enable` */
+  readonly acceptsDeadLetters: boolean
+  readonly batchBytesMax: number
+}
+
+export interface ShareCluster {
+  readonly nodeId: NodeId
+  /** Undefined where there are no other nodes. */
+  readonly calls: Pick<Calls, 'call' | 'handle'> | undefined
+  brokerConfigs(): BrokerConfigs
+  groupConfigs(groupId: string): GroupConfigs
+  topicById(topicId: string): ShareTopic | undefined
+  topicByName(name: string): ShareTopic | undefined
+  /** `__share_group_state`; undefined until it is created. */
+  stateTopic(): ShareTopic | undefined
+  /** The partition of `__share_group_state` for a key, by Kafka's hash. */
+  shardOf(key: string, partitionCount: number): number
+  createStateTopic(): Promise<ShareOutcome>
+  createDeadLetterTopic(name: string): Promise<ShareOutcome>
+  /** Resolves with true once this node's metadata has everything that was committed before the call. */
+  catchUp(): Promise<boolean>
+  leaderOf(partition: ShareTopicPartition): NodeId | undefined
+  /** Undefined where this node has no open replica. */
+  source(partition: ShareTopicPartition): ShareSource | undefined
+}

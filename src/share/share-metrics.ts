@@ -1,0 +1,116 @@
+// The metrics of share groups. Locks and sessions are reported by the partition's leader. Lag and totals are reported by the share
+// coordinator, so they exist while the group has no consumers, and survive leader changes.
+
+import type { Metrics } from '../base/metrics/registry.ts'
+import { AcknowledgeType } from '../protocol/messages/share-acknowledge.ts'
+import type { Acknowledgement } from './delivery/acknowledgements.ts'
+import type { SharePartitions } from './delivery/share-partitions.ts'
+import type { ShareCluster } from './ports.ts'
+import { shareLag } from './share-figures.ts'
+import type { ShareCoordinator } from './state/share-coordinator.ts'
+import { countOffsets, DeliveryState, spanSize } from './state/share-state.ts'
+import type { ShareSnapshot } from './state/state-records.ts'
+
+const labels = ['group', 'topic', 'partition']
+
+export interface ShareMetricSources {
+  readonly cluster: Pick<ShareCluster, 'topicById'>
+  readonly coordinator: Pick<ShareCoordinator, 'coordinated'>
+  readonly partitions: Pick<SharePartitions, 'all'>
+  readonly sessionCount: () => number
+  readonly cacheBytes: () => number
+  /** The high watermark of a partition, wherever it is led; undefined: not known. */
+  readonly endOf: (topic: string, partition: number) => number | undefined
+}
+
+/** Returns the function that counts acknowledgements. */
+export function declareAcknowledgementMetric(
+  metrics: Metrics,
+): (acknowledgements: readonly Acknowledgement[]) => void {
+  const counters = metrics.counters({
+    name: 'chronik_share_acknowledged_records_total',
+    help: 'Records that share consumers acknowledged on this node, by type: accept, release, reject, renew or gap',
+    labels: ['type'],
+  })
+  const byType = new Map<number, ReturnType<typeof counters.of>>(
+    Object.entries(AcknowledgeType).map(([name, type]) => [type, counters.of(name.toLowerCase())]),
+  )
+  return (acknowledgements) => {
+    for (const one of acknowledgements) byType.get(one.type)?.add(spanSize(one))
+  }
+}
+
+export function declareShareMetrics(metrics: Metrics, sources: ShareMetricSources): void {
+  const { cluster, coordinator, partitions, endOf } = sources
+  metrics.read(
+    'gauge',
+    { name: 'chronik_share_sessions', help: 'Share sessions on this node' },
+    sources.sessionCount,
+  )
+  metrics.read(
+    'gauge',
+    {
+      name: 'chronik_share_read_cache_bytes',
+      help: 'Size of the records that were read for share groups and not yet delivered',
+    },
+    sources.cacheBytes,
+  )
+  metrics.readEach(
+    'gauge',
+    {
+      name: 'chronik_share_in_flight_records',
+      help: 'Records that consumers of a share group have locked',
+      labels,
+    },
+    function* () {
+      for (const { id, source, isLoaded, acquiredCount } of partitions.all()) {
+        if (isLoaded)
+          yield { labels: [id.groupId, source.topic, String(id.partition)], value: acquiredCount }
+      }
+    },
+  )
+  const ofState = (
+    name: string,
+    help: string,
+    valueOf: (state: ShareSnapshot, topic: string, partition: number) => number,
+  ): void =>
+    metrics.readEach(
+      name.endsWith('_total') ? 'counter' : 'gauge',
+      { name, help, labels },
+      function* () {
+        for (const { id, state } of coordinator.coordinated()) {
+          const topic = cluster.topicById(id.topicId)?.name
+          const value = topic === undefined ? -1 : valueOf(state, topic, id.partition)
+          yield topic === undefined || value < 0
+            ? undefined
+            : { labels: [id.groupId, topic, String(id.partition)], value }
+        }
+      },
+    )
+  ofState(
+    'chronik_share_lag_records',
+    'Records of a partition that a share group has neither accepted nor archived',
+    (state, topic, partition) =>
+      shareLag(state, { logStartOffset: 0, endOffset: endOf(topic, partition) ?? -1 }),
+  )
+  ofState(
+    'chronik_share_awaiting_dead_letter_records',
+    'Records of a share group whose dead letter is not committed yet',
+    ({ stateBatches }) => countOffsets(stateBatches, (state) => state === DeliveryState.ARCHIVING),
+  )
+  ofState(
+    'chronik_share_redelivered_records_total',
+    "Deliveries to a share group after a record's first",
+    ({ totals }) => totals.redelivered,
+  )
+  ofState(
+    'chronik_share_archived_records_total',
+    'Records that a share group rejected or that ran out of delivery attempts, with or without a dead letter',
+    ({ totals }) => totals.archived,
+  )
+  ofState(
+    'chronik_share_dead_lettered_records_total',
+    'Records of a share group whose dead letter is committed',
+    ({ totals }) => totals.deadLettered,
+  )
+}

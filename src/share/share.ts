@@ -1,0 +1,113 @@
+// The data path of share groups (KIP-932) on one node: the share partitions of the partitions that it leads, their consumers' sessions,
+// and its share coordinator. Membership is the group coordinator's (`src/groups/share`).
+
+import type { Metrics } from '../base/metrics/registry.ts'
+import { BoundLog } from '../env/bound-log.ts'
+import type { Env } from '../env/env.ts'
+import type { ShareTopicPartition } from '../protocol/share-state-port.ts'
+import { DeadLetterTopics } from './dead-letters/dead-letter-topics.ts'
+import { ShareReadCache } from './delivery/read-cache.ts'
+import { SharePartitions } from './delivery/share-partitions.ts'
+import type { LongPoll } from './fetch/share-fetch-operation.ts'
+import { ShareRequests } from './fetch/share-requests.ts'
+import { ShareLeaderCalls } from './leader-calls.ts'
+import type { ShareCluster } from './ports.ts'
+import { shareFiguresOf, type ShareGroupFigures } from './share-figures.ts'
+import {
+  declareAcknowledgementMetric,
+  declareShareMetrics,
+  type ShareMetricSources,
+} from './share-metrics.ts'
+import { ShareCoordinator } from './state/share-coordinator.ts'
+import { ShareStateAdmin } from './state/state-admin.ts'
+import { ShareStateClient } from './state/state-client.ts'
+
+export interface ShareOptions {
+  readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
+  readonly cluster: ShareCluster
+  readonly longPoll: LongPoll
+  readonly metrics: Metrics | undefined
+}
+
+export class Share {
+  readonly requests: ShareRequests
+  /** For the group coordinator. */
+  readonly state: ShareStateAdmin
+  readonly coordinator: ShareCoordinator
+  readonly #cluster: ShareCluster
+  readonly #client: ShareStateClient
+  readonly #leaders: ShareLeaderCalls
+  readonly #cache: ShareReadCache
+  readonly #partitions: SharePartitions
+
+  constructor({ env, cluster, longPoll, metrics }: ShareOptions) {
+    this.#cluster = cluster
+    this.coordinator = new ShareCoordinator(env, cluster)
+    this.#client = new ShareStateClient(env, cluster, this.coordinator)
+    this.state = new ShareStateAdmin(cluster, this.#client)
+    this.#leaders = new ShareLeaderCalls(cluster, (id) => this.#partitions.get(id))
+    this.#cache = new ShareReadCache(cluster.brokerConfigs()['chronik.share.read.cache.bytes'])
+    const deadLetters = new DeadLetterTopics(env, cluster, this.#leaders)
+    this.#partitions = new SharePartitions({
+      env,
+      cluster,
+      client: this.#client,
+      cache: this.#cache,
+      deadLetters,
+    })
+    this.requests = new ShareRequests({
+      ...{ cluster, longPoll, partitions: this.#partitions, bounds: new BoundLog(env) },
+      onAcknowledged:
+        metrics === undefined ? () => undefined : declareAcknowledgementMetric(metrics),
+    })
+  }
+
+  /** The figures of the given partitions, or of all that the group has. Works from any node. */
+  async describe(
+    groupId: string,
+    partitions?: readonly ShareTopicPartition[],
+  ): Promise<ShareGroupFigures> {
+    const { errorCode, states } = await this.state.list(groupId, partitions)
+    const leaders = await this.#leaders.describe(
+      states.map(({ topicId, partition }) => ({ groupId, topicId, partition })),
+    )
+    const figures = states.flatMap((state, i) => {
+      const topic = this.#cluster.topicById(state.topicId)
+      return topic === undefined ? [] : [shareFiguresOf(topic.name, state, leaders[i]!)]
+    })
+    figures.sort((a, b) =>
+      a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1,
+    )
+    return { errorCode, partitions: figures }
+  }
+
+  /** The topics whose high watermarks the lag metric needs. */
+  coordinatedTopics(): Set<string> {
+    const topicIds = new Set(Array.from(this.coordinator.coordinated(), ({ id }) => id.topicId))
+    return new Set([...topicIds].flatMap((topicId) => this.#cluster.topicById(topicId)?.name ?? []))
+  }
+
+  declareMetrics(metrics: Metrics, endOf: ShareMetricSources['endOf']): void {
+    declareShareMetrics(metrics, {
+      ...{
+        cluster: this.#cluster,
+        coordinator: this.coordinator,
+        partitions: this.#partitions,
+        endOf,
+      },
+      sessionCount: () => this.requests.sessions.size,
+      cacheBytes: () => this.#cache.bytes,
+    })
+  }
+
+  onConfigsChanged(): void {
+    for (const partition of [...this.#partitions.all()]) partition.onConfigsChanged()
+  }
+
+  /** After the clients' connections are closed. */
+  close(): void {
+    this.#partitions.close()
+    this.#client.close()
+    this.coordinator.close()
+  }
+}

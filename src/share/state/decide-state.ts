@@ -1,0 +1,156 @@
+// Decides one command of the share coordinator against the state: the record to append, if any, and the result.
+
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { UNSET_START_OFFSET } from '../../protocol/share-state-port.ts'
+import type { SharePartitionId } from '../ports.ts'
+import {
+  countOffsets,
+  type DeliveryProgress,
+  DeliveryState,
+  isDeliveryDone,
+  mergeProgress,
+  NO_DELIVERY_TOTALS,
+} from './share-state.ts'
+import {
+  bareStateResult,
+  type ReportedState,
+  type StateCommand,
+  StateCommandKind,
+  type StateCommandResult,
+} from './state-commands.ts'
+import type { ShareSnapshot, ShareStateRecord } from './state-records.ts'
+import type { ShareStateTable, StoredShareState } from './state-table.ts'
+
+export interface StateDecisionContext {
+  readonly nowMs: number
+  readonly updatesPerSnapshot: number
+  /** Whether the node may take one more share partition. */
+  readonly hasRoom: () => boolean
+}
+
+export interface StateDecision {
+  readonly record?: ShareStateRecord
+  readonly result: StateCommandResult
+}
+
+const INT32_MAX = 2 ** 31 - 1
+const SUCCEEDED = bareStateResult(ErrorCode.NONE)
+const refuse = (errorCode: ErrorCode): StateDecision => ({ result: bareStateResult(errorCode) })
+
+export function decideStateCommand(
+  table: ShareStateTable,
+  command: StateCommand,
+  context: StateDecisionContext,
+): StateDecision {
+  const { groupId, topicId, partition } = command
+  const id = { groupId, topicId, partition }
+  const stored = table.get(id)
+  switch (command.kind) {
+    case StateCommandKind.INITIALIZE:
+      return initialize(id, stored?.state, command, context)
+    case StateCommandKind.READ:
+      return stored ? read(stored, command, context) : refuse(ErrorCode.GROUP_ID_NOT_FOUND)
+    case StateCommandKind.WRITE:
+      return stored ? write(stored, command, context) : refuse(ErrorCode.GROUP_ID_NOT_FOUND)
+    case StateCommandKind.DELETE:
+      if (stored && stored.state.stateEpoch > command.stateEpoch)
+        return refuse(ErrorCode.FENCED_STATE_EPOCH)
+      return { result: SUCCEEDED, ...(stored && { record: { id, type: 'tombstone' } }) }
+    case StateCommandKind.SUMMARIZE:
+      return { result: { ...SUCCEEDED, states: stored ? [summaryOf(stored)] : [] } }
+    case StateCommandKind.LIST:
+      return { result: { ...SUCCEEDED, states: Array.from(table.ofGroup(groupId), summaryOf) } }
+    default:
+      return refuse(ErrorCode.INVALID_REQUEST)
+  }
+}
+
+function initialize(
+  id: SharePartitionId,
+  state: ShareSnapshot | undefined,
+  { stateEpoch, startOffset }: StateCommand,
+  { nowMs, hasRoom }: StateDecisionContext,
+): StateDecision {
+  if (stateEpoch < 0 || startOffset < UNSET_START_OFFSET) return refuse(ErrorCode.INVALID_REQUEST)
+  if (state === undefined && !hasRoom()) return refuse(ErrorCode.POLICY_VIOLATION)
+  if (state !== undefined && state.stateEpoch > stateEpoch)
+    return refuse(ErrorCode.FENCED_STATE_EPOCH)
+  // A retry must not undo what was consumed since the first attempt.
+  if (state?.stateEpoch === stateEpoch) return { result: SUCCEEDED }
+  const value: ShareSnapshot = {
+    ...{ snapshotEpoch: nextSnapshotEpoch(state), stateEpoch, leaderEpoch: -1 },
+    ...{ startOffset, stateBatches: [], deliveryCompleteCount: 0, totals: NO_DELIVERY_TOTALS },
+    ...{ createTimestamp: nowMs, writeTimestamp: nowMs },
+  }
+  return { record: { id, type: 'snapshot', value }, result: SUCCEEDED }
+}
+
+function read(
+  stored: StoredShareState,
+  { leaderEpoch }: StateCommand,
+  context: StateDecisionContext,
+): StateDecision {
+  const { state } = stored
+  if (leaderEpoch < state.leaderEpoch) return refuse(ErrorCode.FENCED_LEADER_EPOCH)
+  const states = [{ ...summaryOf(stored), stateBatches: state.stateBatches }]
+  const result = { ...SUCCEEDED, states }
+  if (leaderEpoch === state.leaderEpoch) return { result }
+  return { result, record: recordOf(stored, { ...state, stateBatches: [] }, leaderEpoch, context) }
+}
+
+function write(
+  stored: StoredShareState,
+  command: StateCommand,
+  context: StateDecisionContext,
+): StateDecision {
+  const { state } = stored
+  if (command.stateEpoch !== state.stateEpoch) return refuse(ErrorCode.FENCED_STATE_EPOCH)
+  // A higher epoch too: its leader has not read this state, but an earlier one that was deleted or reset.
+  if (command.leaderEpoch !== state.leaderEpoch) return refuse(ErrorCode.FENCED_LEADER_EPOCH)
+  const changesNothing =
+    command.stateBatches.length === 0 &&
+    command.startOffset <= state.startOffset &&
+    command.totals.redelivered <= state.totals.redelivered &&
+    command.totals.archived <= state.totals.archived
+  if (changesNothing) return { result: SUCCEEDED }
+  return { result: SUCCEEDED, record: recordOf(stored, command, state.leaderEpoch, context) }
+}
+
+function recordOf(
+  { id, state, updateCount }: StoredShareState,
+  update: DeliveryProgress,
+  leaderEpoch: number,
+  { nowMs, updatesPerSnapshot }: StateDecisionContext,
+): ShareStateRecord {
+  const merged = mergeProgress(state, update)
+  const deliveryCompleteCount = Math.min(
+    countOffsets(merged.stateBatches, isDeliveryDone),
+    INT32_MAX,
+  )
+  const after = { ...merged, leaderEpoch, deliveryCompleteCount }
+  if (updateCount >= updatesPerSnapshot) return nextSnapshot(id, { ...state, ...after }, nowMs)
+  const value = { ...after, snapshotEpoch: state.snapshotEpoch, stateBatches: update.stateBatches }
+  return { id, type: 'update', value }
+}
+
+export function nextSnapshot(
+  id: SharePartitionId,
+  state: ShareSnapshot,
+  nowMs: number,
+): ShareStateRecord {
+  const value = { ...state, snapshotEpoch: nextSnapshotEpoch(state), writeTimestamp: nowMs }
+  return { id, type: 'snapshot', value }
+}
+
+function nextSnapshotEpoch(state: ShareSnapshot | undefined): number {
+  return state === undefined ? 0 : (state.snapshotEpoch + 1) % INT32_MAX
+}
+
+function summaryOf({ id, state }: StoredShareState): ReportedState {
+  const { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, totals } = state
+  return {
+    ...{ topicId: id.topicId, partition: id.partition, stateEpoch, leaderEpoch, startOffset },
+    ...{ deliveryCompleteCount, totals, stateBatches: [] },
+    archivingCount: countOffsets(state.stateBatches, (of) => of === DeliveryState.ARCHIVING),
+  }
+}

@@ -1,0 +1,82 @@
+// The share coordinator of this node: one shard for each local replica of `__share_group_state`.
+
+import { CallMethod } from '../../cluster/methods.ts'
+import { BoundLog } from '../../env/bound-log.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { decodeVersioned, encodeVersioned } from '../../protocol/message.ts'
+import type { ReplicatedLog } from '../../replicated/replicated-log.ts'
+import type { ShareCluster } from '../ports.ts'
+import {
+  bareStateResult,
+  stateCallRequest,
+  stateCallResponse,
+  type StateCommand,
+  type StateCommandResult,
+} from './state-commands.ts'
+import { ShareStateShard, type ShareStateShardOptions } from './state-shard.ts'
+import type { StoredShareState } from './state-table.ts'
+
+export class ShareCoordinator {
+  readonly #env: ShareStateShardOptions['env']
+  readonly #cluster: ShareCluster
+  readonly #bounds: BoundLog
+  readonly #shards = new Map<number, ShareStateShard>()
+  #closed = false
+
+  constructor(env: ShareStateShardOptions['env'], cluster: ShareCluster) {
+    this.#env = env
+    this.#cluster = cluster
+    this.#bounds = new BoundLog(env)
+    cluster.calls?.handle(CallMethod.SHARE_STATE, async (_from, body) => {
+      const results = await this.execute(decodeVersioned(stateCallRequest, body).value.commands)
+      return encodeVersioned(stateCallResponse, 0, { results })
+    })
+  }
+
+  addPartition(index: number, log: ReplicatedLog): void {
+    if (this.#closed || this.#shards.has(index)) return
+    const hasRoom = (): boolean => this.#hasRoom()
+    this.#shards.set(
+      index,
+      new ShareStateShard({ env: this.#env, cluster: this.#cluster, log, hasRoom }),
+    )
+  }
+
+  removePartition(index: number): void {
+    this.#shards.get(index)?.close()
+    this.#shards.delete(index)
+  }
+
+  onTopicsDeleted(): void {
+    for (const shard of this.#shards.values()) void shard.removeDeletedTopics()
+  }
+
+  close(): void {
+    this.#closed = true
+    for (const index of [...this.#shards.keys()]) this.removePartition(index)
+  }
+
+  *coordinated(): Iterable<StoredShareState> {
+    for (const shard of this.#shards.values()) yield* shard.coordinated()
+  }
+
+  /** One result for each command. The commands of one shard share an append. */
+  async execute(commands: readonly StateCommand[]): Promise<StateCommandResult[]> {
+    const results = commands.map(() => bareStateResult(ErrorCode.NOT_COORDINATOR))
+    const byShard = Map.groupBy(commands.keys(), (i) => commands[i]!.shard)
+    const executed = Array.from(byShard, async ([index, positions]) => {
+      const ofShard = await this.#shards.get(index)?.execute(positions.map((i) => commands[i]!))
+      ofShard?.forEach((result, i) => (results[positions[i]!] = result))
+    })
+    await Promise.all(executed)
+    return results
+  }
+
+  #hasRoom(): boolean {
+    const max = this.#cluster.brokerConfigs()['chronik.share.partitions.max']
+    let count = 0
+    for (const shard of this.#shards.values()) count += shard.size
+    if (count >= max) this.#bounds.refused('a share partition', 'chronik.share.partitions.max', max)
+    return count < max
+  }
+}

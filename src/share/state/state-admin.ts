@@ -1,0 +1,139 @@
+// The commands of the share coordinator that concern a whole group: for the group coordinator, and for operators.
+
+import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
+import { ZERO_UUID } from '../../protocol/schema.ts'
+import type {
+  ShareStatePort,
+  ShareStateResult,
+  ShareStateSummary,
+  ShareTopicPartition,
+} from '../../protocol/share-state-port.ts'
+import type { ShareCluster, ShareOutcome } from '../ports.ts'
+import type { ShareStateClient } from './state-client.ts'
+import {
+  bareStateResult,
+  newStateCommand,
+  type StateCommand,
+  StateCommandKind,
+  type StateCommandResult,
+} from './state-commands.ts'
+
+const NO_STATE = { startOffset: -1, leaderEpoch: -1, stateEpoch: 0, deliveryCompleteCount: -1 }
+
+export class ShareStateAdmin implements ShareStatePort {
+  readonly #cluster: ShareCluster
+  readonly #client: Pick<ShareStateClient, 'send'>
+
+  constructor(cluster: ShareCluster, client: Pick<ShareStateClient, 'send'>) {
+    this.#cluster = cluster
+    this.#client = client
+  }
+
+  async initialize(
+    groupId: string,
+    stateEpoch: number,
+    partitions: readonly (ShareTopicPartition & { readonly startOffset: number })[],
+  ): Promise<ShareStateResult[]> {
+    if (this.#cluster.stateTopic() === undefined) {
+      const created = await this.#cluster.createStateTopic()
+      if (created.errorCode !== ErrorCode.NONE) return partitions.map((of) => resultOf(of, created))
+    }
+    const initialized = partitions.map(async (of) => {
+      const count = this.#cluster.topicById(of.topicId)?.partitionCount ?? 0
+      if (of.partition < 0 || of.partition >= count) {
+        return resultOf(of, outcomeOf(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION))
+      }
+      const fields = { stateEpoch, startOffset: of.startOffset }
+      const command = newStateCommand(StateCommandKind.INITIALIZE, { ...of, groupId }, fields)
+      return resultOf(of, outcomeOf((await this.#client.send(command)).errorCode))
+    })
+    return Promise.all(initialized)
+  }
+
+  async summarize(
+    groupId: string,
+    partitions: readonly ShareTopicPartition[],
+  ): Promise<ShareStateSummary[]> {
+    const results = await this.#sendToEach(StateCommandKind.SUMMARIZE, groupId, partitions)
+    return results.map(({ errorCode, states }, i) => {
+      const { startOffset, leaderEpoch, stateEpoch, deliveryCompleteCount } = states[0] ?? NO_STATE
+      return {
+        ...resultOf(partitions[i]!, outcomeOf(errorCode)),
+        ...{ startOffset, leaderEpoch, stateEpoch },
+        deliveryCompleteCount: startOffset < 0 ? -1 : deliveryCompleteCount,
+      }
+    })
+  }
+
+  async delete(
+    groupId: string,
+    stateEpoch: number,
+    partitions: readonly ShareTopicPartition[],
+  ): Promise<ShareStateResult[]> {
+    const results = await this.#sendToEach(StateCommandKind.DELETE, groupId, partitions, {
+      stateEpoch,
+    })
+    return results.map(({ errorCode }, i) => resultOf(partitions[i]!, outcomeOf(errorCode)))
+  }
+
+  /** The states of the given partitions, or of all that the group has. Fails as a whole. */
+  async list(
+    groupId: string,
+    partitions?: readonly ShareTopicPartition[],
+  ): Promise<StateCommandResult> {
+    const results = await (partitions === undefined
+      ? this.#sendToAllShards(groupId)
+      : this.#sendToEach(StateCommandKind.SUMMARIZE, groupId, partitions))
+    const failed = results.find(({ errorCode }) => errorCode !== ErrorCode.NONE)
+    return failed ?? { errorCode: ErrorCode.NONE, states: results.flatMap(({ states }) => states) }
+  }
+
+  async #sendToAllShards(groupId: string): Promise<StateCommandResult[]> {
+    const absent = await this.#resultWithoutTopic()
+    if (absent !== undefined) return [absent]
+    const id = { groupId, topicId: ZERO_UUID, partition: -1 }
+    const length = this.#cluster.stateTopic()?.partitionCount ?? 0
+    return this.#sendAll(
+      Array.from({ length }, (_, shard) => newStateCommand(StateCommandKind.LIST, id, { shard })),
+    )
+  }
+
+  async #sendToEach(
+    kind: number,
+    groupId: string,
+    partitions: readonly ShareTopicPartition[],
+    fields: Partial<StateCommand> = {},
+  ): Promise<StateCommandResult[]> {
+    const absent = await this.#resultWithoutTopic()
+    if (absent !== undefined) return partitions.map(() => absent)
+    return this.#sendAll(partitions.map((of) => newStateCommand(kind, { ...of, groupId }, fields)))
+  }
+
+  #sendAll(commands: readonly StateCommand[]): Promise<StateCommandResult[]> {
+    return Promise.all(commands.map((command) => this.#client.send(command)))
+  }
+
+  /** Undefined if the state topic exists. Its absence proves that there is no state only once this node's metadata is current. */
+  async #resultWithoutTopic(): Promise<StateCommandResult | undefined> {
+    if (this.#cluster.stateTopic() !== undefined) return undefined
+    if (!(await this.#cluster.catchUp()))
+      return bareStateResult(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+    return this.#cluster.stateTopic() === undefined ? bareStateResult(ErrorCode.NONE) : undefined
+  }
+}
+
+function resultOf(
+  { topicId, partition }: ShareTopicPartition,
+  outcome: ShareOutcome,
+): ShareStateResult {
+  return { topicId, partition, ...outcome }
+}
+
+function outcomeOf(errorCode: ErrorCode): ShareOutcome {
+  if (errorCode === ErrorCode.POLICY_VIOLATION) {
+    const message =
+      'The share coordinator has reached its limit of share partitions (chronik.share.partitions.max).'
+    return { errorCode, errorMessage: message }
+  }
+  return { errorCode, errorMessage: errorCode === ErrorCode.NONE ? null : errorMessage(errorCode) }
+}

@@ -1,0 +1,104 @@
+// The commands of the share coordinator, and their format between nodes (`CallMethod.SHARE_STATE`). One RPC carries many commands,
+// and its response has one result for each.
+
+import type { ErrorCode } from '../../protocol/error-codes.ts'
+import { type ValueOf, versioned } from '../../protocol/message.ts'
+import {
+  array,
+  field,
+  int16,
+  int32,
+  int64,
+  int8,
+  string,
+  struct,
+  uuid,
+} from '../../protocol/schema.ts'
+import type { SharePartitionId } from '../ports.ts'
+import { NO_DELIVERY_TOTALS } from './share-state.ts'
+import { deliveryTotalsSchema, stateBatchSchema } from './state-records.ts'
+
+export const StateCommandKind = {
+  /** Replaces the state with an empty one, by `stateEpoch` and `startOffset`. */
+  INITIALIZE: 0,
+  /** Returns the whole state, and fences leaders before `leaderEpoch`. */
+  READ: 1,
+  /** Merges an update. One that changes nothing writes nothing, and only proves that both epochs are current. */
+  WRITE: 2,
+  /** Removes the state, unless it was initialized after `stateEpoch`. */
+  DELETE: 3,
+  /** Returns the state without its batches, if there is any. */
+  SUMMARIZE: 4,
+  /** As SUMMARIZE, for all share partitions of the group in the shard. */
+  LIST: 5,
+} as const
+
+const stateCommand = struct([
+  field('kind', int8),
+  /** The partition of `__share_group_state`. */
+  field('shard', int32),
+  field('groupId', string),
+  field('topicId', uuid),
+  field('partition', int32),
+  field('stateEpoch', int32),
+  field('leaderEpoch', int32),
+  field('startOffset', int64),
+  field('stateBatches', array(stateBatchSchema)),
+  field('totals', deliveryTotalsSchema),
+])
+
+const reportedState = struct([
+  field('topicId', uuid),
+  field('partition', int32),
+  field('stateEpoch', int32),
+  field('leaderEpoch', int32),
+  field('startOffset', int64),
+  field('deliveryCompleteCount', int32),
+  field('archivingCount', int64),
+  field('stateBatches', array(stateBatchSchema)),
+  field('totals', deliveryTotalsSchema),
+])
+
+export const stateCallRequest = versioned({
+  name: 'ShareStateRequest',
+  versions: [0, 0],
+  flexibleSince: 0,
+  fields: [field('commands', array(stateCommand))],
+})
+
+export const stateCallResponse = versioned({
+  name: 'ShareStateResponse',
+  versions: [0, 0],
+  flexibleSince: 0,
+  fields: [
+    field(
+      'results',
+      array(struct([field('errorCode', int16), field('states', array(reportedState))])),
+    ),
+  ],
+})
+
+export type StateCommand = ValueOf<typeof stateCallRequest>['commands'][number]
+export type ReportedState = ValueOf<typeof stateCallResponse>['results'][number]['states'][number]
+
+export interface StateCommandResult {
+  readonly errorCode: ErrorCode
+  readonly states: readonly ReportedState[]
+}
+
+/** `shard` is filled in when the command is sent, except for LIST. */
+export function newStateCommand(
+  kind: number,
+  { groupId, topicId, partition }: SharePartitionId,
+  fields: Partial<StateCommand> = {},
+): StateCommand {
+  return {
+    ...{ kind, shard: -1, groupId, topicId, partition, stateEpoch: -1, leaderEpoch: -1 },
+    ...{ startOffset: -1, stateBatches: [], totals: NO_DELIVERY_TOTALS },
+    ...fields,
+  }
+}
+
+export function bareStateResult(errorCode: ErrorCode): StateCommandResult {
+  return { errorCode, states: [] }
+}

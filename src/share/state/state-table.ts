@@ -1,0 +1,74 @@
+// The states of the share partitions in one partition of `__share_group_state`, as its records build them.
+
+import type { SharePartitionId } from '../ports.ts'
+import { mergeProgress } from './share-state.ts'
+import type { ShareSnapshot, ShareStateRecord } from './state-records.ts'
+
+export interface StoredShareState {
+  readonly id: SharePartitionId
+  /** The latest snapshot with the updates since. */
+  readonly state: ShareSnapshot
+  /** Of the latest snapshot in the log. No earlier record of this share partition is needed. */
+  readonly snapshotOffset: number
+  readonly updateCount: number
+}
+
+/** What the record at `offset` makes of a share partition's state. */
+export function afterStateRecord(
+  stored: StoredShareState | undefined,
+  record: ShareStateRecord,
+  offset: number,
+): StoredShareState | undefined {
+  if (record.type === 'tombstone') return undefined
+  if (record.type === 'snapshot') {
+    return { id: record.id, state: record.value, snapshotOffset: offset, updateCount: 0 }
+  }
+  // Its snapshot was pruned, so a later snapshot or a tombstone follows.
+  if (stored === undefined) return undefined
+  const { leaderEpoch, deliveryCompleteCount } = record.value
+  const progress = mergeProgress(stored.state, record.value)
+  const state = { ...stored.state, ...progress, leaderEpoch, deliveryCompleteCount }
+  return { ...stored, state, updateCount: stored.updateCount + 1 }
+}
+
+export class ShareStateTable {
+  readonly #groups = new Map<string, Map<string, StoredShareState>>()
+  #size = 0
+
+  get size(): number {
+    return this.#size
+  }
+
+  get(id: SharePartitionId): StoredShareState | undefined {
+    return this.#groups.get(id.groupId)?.get(keyInGroup(id))
+  }
+
+  /** Undefined removes the share partition. */
+  set(id: SharePartitionId, stored: StoredShareState | undefined): void {
+    const group = this.#groups.get(id.groupId) ?? new Map<string, StoredShareState>()
+    this.#size -= group.size
+    if (stored === undefined) group.delete(keyInGroup(id))
+    else group.set(keyInGroup(id), stored)
+    this.#size += group.size
+    if (group.size === 0) this.#groups.delete(id.groupId)
+    else this.#groups.set(id.groupId, group)
+  }
+
+  ofGroup(groupId: string): Iterable<StoredShareState> {
+    return this.#groups.get(groupId)?.values() ?? []
+  }
+
+  *all(): Iterable<StoredShareState> {
+    for (const group of this.#groups.values()) yield* group.values()
+  }
+
+  copy(): ShareStateTable {
+    const copy = new ShareStateTable()
+    for (const stored of this.all()) copy.set(stored.id, stored)
+    return copy
+  }
+}
+
+function keyInGroup({ topicId, partition }: SharePartitionId): string {
+  return `${topicId}${partition}`
+}
