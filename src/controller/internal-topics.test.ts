@@ -31,3 +31,13 @@ test('internal topics are created with the configs that their coordinators need'
   assert.deepEqual([share['cleanup.policy'], share['retention.ms']], [['delete'], -1])
   assert.equal(internalTopic(controller.image, '__transaction.state'), undefined)
 })
+
+test("Kafka's features follow the feature level, and cannot be set apart from it", async () => {
+  const { controller } = await openController()
+  const set = async (maxVersionLevel: number) => {
+    const update = { feature: 'transaction.version', maxVersionLevel, upgradeType: 1 }
+    return errorName((await controller.updateFeatures([update])).errorCode)
+  }
+  assert.deepEqual([await set(2), await set(1)], ['NONE', 'INVALID_UPDATE_VERSION'])
+  assert.equal(controller.image.features.has('transaction.version'), false)
+})
