@@ -5,25 +5,26 @@ import { test } from 'node:test'
 import { APIS, type KnownApi } from '../protocol/apis.ts'
 import { errorFinder } from '../protocol/error-fields.ts'
 import type { AnyApi } from '../protocol/message.ts'
+import { ZERO_UUID } from '../protocol/schema.ts'
 import { AclResource, type Needs, OPERATIONS_ON } from '../security/rights.ts'
 import { servedApis } from './api-table.ts'
 import type { Services } from './services.ts'
 import { type AccessCase, accessCases } from './testing/access-cases.ts'
 import { accessRig, allGroups, right, type Rule } from './testing/access-rig.ts'
 import { beginTransaction } from './testing/begin-transaction.ts'
-import type { RawClient } from './testing/raw-client.ts'
 
 async function codesOf(
-  rig: { readonly client: RawClient; readonly user: RawClient },
+  rig: Awaited<ReturnType<typeof accessRig>>,
   name: KnownApi,
-  { request, versions = [APIS[name].maxVersion], asUser = false }: AccessCase,
+  { request, byTopicId, versions = [APIS[name].maxVersion], asUser = false }: AccessCase,
 ): Promise<number[][]> {
   const api: AnyApi = APIS[name]
   const client = asUser ? rig.user : rig.client
   const told: number[][] = []
+  const named = byTopicId?.(rig.rig.controller.image.topics.get('there')?.id ?? ZERO_UUID)
   for (const version of versions) {
     const codes = new Set<number>()
-    const answer: unknown = await client.send(api, version, request)
+    const answer: unknown = await client.send(api, version, { ...request, ...named })
     errorFinder(api.response.node)(answer, (code) => codes.add(code))
     told.push([...codes].toSorted((a, b) => a - b))
   }
