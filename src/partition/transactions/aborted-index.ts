@@ -221,6 +221,7 @@ export class AbortedIndex {
     this.#isSaveDue = checkpoint === undefined
     this.#open = new Map(checkpoint?.open)
     this.#next = checkpoint?.at.offset ?? asOffset(0)
+    if (checkpoint === undefined) this.#skipIfNoLocalMarker()
     while (this.#next < log.logEnd.offset) {
       // The markers of what is open may be gone with the records below the local start.
       if (this.#next < log.localStart) this.#open.clear()
@@ -239,6 +240,13 @@ export class AbortedIndex {
     // A repair or a compaction changed the bytes under the scan.
     this.#reset()
     void this.load()
+  }
+
+  #skipIfNoLocalMarker(): void {
+    const { inStep, state } = this.#options.producers
+    if (!inStep || state.ledger.lastMarkerOffset >= this.#log.localStart) return
+    for (const open of state.ledger.allOpen()) this.#open.set(open.producerId, open.firstOffset)
+    this.#next = this.#log.logEnd.offset
   }
 
   async #restore(list: AbortedList): Promise<AbortedCheckpoint | undefined> {

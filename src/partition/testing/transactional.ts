@@ -1,0 +1,83 @@
+// Test support: transactional producers and a `read_committed` consumer on one partition.
+
+import assert from 'node:assert/strict'
+import { asOffset } from '../../base/brand.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import * as header from '../../records/batch-header.ts'
+import { buildMarker, markerAt } from '../../records/markers.ts'
+import { recordsOf } from '../../records/read.ts'
+import type { TransactionMarker } from '../../replicated/transaction-ports.ts'
+import type { FetchAnswer } from '../fetch.ts'
+import type { Partition } from '../partition.ts'
+import type { ProduceJoin } from '../produce.ts'
+import { batchOf, NOW_MS, request } from './fixture.ts'
+
+export const dataBatch = (producerId: number, value: string, baseSequence = 0, producerEpoch = 0) =>
+  batchOf([value], { producer: { producerId, producerEpoch, baseSequence }, transactional: true })
+
+export const markerBatch = (producerId: number, committed: boolean, producerEpoch = 0) =>
+  buildMarker({ producerId, producerEpoch, committed, coordinatorEpoch: 1 }, NOW_MS)
+
+/** Begins a join of producer 1, which the coordinator grants at `offset` of its log. */
+export function joinAt(partition: Partition, offset: number, producerEpoch = 0): ProduceJoin {
+  const guard = partition.transactions.beginJoin({ producerId: 1, producerEpoch })
+  assert.ok(guard !== undefined)
+  return { kind: 'joined', guard, position: { coordinatorEpoch: 1, offset } }
+}
+
+export function sendBatch(partition: Partition, batch: Uint8Array, join?: ProduceJoin): ErrorCode {
+  const result = partition.produce({ ...request(batch), join })
+  return result.kind === 'refused' ? result.error : ErrorCode.NONE
+}
+
+/** A version 1 commit of producer 1, decided at `offset` of the coordinator's log. */
+export function endAt(
+  partition: Partition,
+  offset: number,
+  other: Partial<TransactionMarker> = {},
+) {
+  return partition.transactions.writeMarker({
+    ...{ producerId: 1, producerEpoch: 0, committed: true, transactionVersion: 1 },
+    ...{ position: { coordinatorEpoch: 1, offset }, leaderEpoch: partition.role.epoch },
+    ...other,
+  })
+}
+
+export async function fetchCommitted(partition: Partition, from: number, maxBytes = 1e6) {
+  const bounds = { maxBytes, minOneBatch: true }
+  const answer = await partition.fetch({
+    ...{ fetchOffset: asOffset(from), currentLeaderEpoch: -1, lastFetchedEpoch: -1 },
+    ...{ ...bounds, readCommitted: true },
+  })
+  return (await answer.readElsewhere?.(bounds)) ?? answer
+}
+
+/** Filters one response as Kafka's consumer does. */
+function valuesOf({ records, aborted = [] }: FetchAnswer): string[] {
+  const queue = [...aborted]
+  const aborting = new Set<number>()
+  const values: string[] = []
+  const bytes = Buffer.concat(records?.chunks ?? [])
+  for (const at of header.batchesIn(bytes)) {
+    while ((queue[0]?.firstOffset ?? Infinity) <= header.lastOffsetAt(bytes, at)) {
+      aborting.add(queue.shift()!.producerId)
+    }
+    const producerId = header.producerIdAt(bytes, at)
+    if (markerAt(bytes, at)?.committed === false) aborting.delete(producerId)
+    if (header.isControlAt(bytes, at) || aborting.has(producerId)) continue
+    for (const { value } of recordsOf(bytes, at)) values.push(Buffer.from(value!).toString())
+  }
+  return values
+}
+
+export async function readCommitted(partition: Partition, start = 0, maxBytes = 1e6) {
+  await partition.stable.load()
+  const values: string[] = []
+  for (let from = start; ;) {
+    const answer = await fetchCommitted(partition, from, maxBytes)
+    assert.equal(answer.error, ErrorCode.NONE)
+    if (answer.records === undefined || answer.records.bytes === 0) return values
+    values.push(...valuesOf(answer))
+    from = answer.records.next
+  }
+}

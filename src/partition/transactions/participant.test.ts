@@ -1,0 +1,115 @@
+// Which batch may begin a transaction, and which marker may end one.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asOffset } from '../../base/brand.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { batchOf, configWith, fixture, request } from '../testing/fixture.ts'
+import { dataBatch, endAt, joinAt, readCommitted, sendBatch } from '../testing/transactional.ts'
+
+const { NONE, NOT_ENOUGH_REPLICAS, OUT_OF_ORDER_SEQUENCE_NUMBER } = ErrorCode
+
+test('only the first batch of a transaction needs a join, and only a committed marker moves the LSO', async () => {
+  const { log, partition } = fixture()
+  log.autoCommit = false
+  assert.equal(sendBatch(partition, dataBatch(1, 'a')), NOT_ENOUGH_REPLICAS)
+  assert.equal(sendBatch(partition, dataBatch(1, 'a'), joinAt(partition, 10)), NONE)
+  assert.equal(sendBatch(partition, dataBatch(1, 'b', 1)), NONE)
+  const plain = batchOf(['c'], { producer: { producerId: 1, producerEpoch: 0, baseSequence: 2 } })
+  assert.equal(sendBatch(partition, plain), ErrorCode.INVALID_TXN_STATE)
+  const ended = endAt(partition, 11)
+  log.commit(asOffset(2))
+  assert.equal(partition.lastStableOffset, 0)
+  log.commit()
+  assert.equal(await ended, NONE)
+  assert.deepEqual(await readCommitted(partition), ['a', 'b'])
+  assert.equal(sendBatch(partition, dataBatch(1, 'late', 2)), NOT_ENOUGH_REPLICAS)
+})
+
+test('its own marker and a leader change void a join, the marker of the previous transaction does not', async () => {
+  const { log, partition } = fixture()
+  const overtaken = joinAt(partition, 10)
+  await endAt(partition, 11)
+  await endAt(partition, 5)
+  assert.equal(sendBatch(partition, dataBatch(1, 'a'), overtaken), NOT_ENOUGH_REPLICAS)
+  const ofOldLeader = joinAt(partition, 20)
+  log.lead()
+  assert.equal(sendBatch(partition, dataBatch(1, 'a'), ofOldLeader), NOT_ENOUGH_REPLICAS)
+  const next = joinAt(partition, 30, 1)
+  await endAt(partition, 21, { producerEpoch: 1, transactionVersion: 2 })
+  assert.equal(sendBatch(partition, dataBatch(1, 'a', 0, 1), next), NONE)
+})
+
+test('a late marker does not end the next transaction', async () => {
+  const { log, partition } = fixture()
+  await endAt(partition, 11, { position: { coordinatorEpoch: 1, offset: 11 } })
+  sendBatch(partition, dataBatch(1, 'a'), joinAt(partition, 20))
+  const fenced = ErrorCode.TRANSACTION_COORDINATOR_FENCED
+  assert.equal(await endAt(partition, 11), fenced)
+  assert.equal(
+    await endAt(partition, 21, { transactionVersion: 2 }),
+    ErrorCode.INVALID_PRODUCER_EPOCH,
+  )
+  log.lead()
+  assert.equal(await endAt(partition, 11, { leaderEpoch: 1 }), ErrorCode.FENCED_LEADER_EPOCH)
+  assert.equal(await endAt(partition, 0, { position: { coordinatorEpoch: 0, offset: 99 } }), fenced)
+  assert.equal(partition.transactions.unendedTransactions().length, 1)
+  assert.equal(await endAt(partition, 21, { producerEpoch: 1, committed: false }), NONE)
+  assert.equal(sendBatch(partition, dataBatch(1, 'zombie', 1)), ErrorCode.INVALID_PRODUCER_EPOCH)
+})
+
+test('a sequence from before the marker is no duplicate, and a failed join is not overtaken', async () => {
+  const { partition } = fixture()
+  const failed = { kind: 'refused', error: NOT_ENOUGH_REPLICAS, message: null } as const
+  assert.equal(sendBatch(partition, dataBatch(1, 'a'), failed), NOT_ENOUGH_REPLICAS)
+  assert.equal(
+    sendBatch(partition, dataBatch(1, 'b', 1), joinAt(partition, 10)),
+    NOT_ENOUGH_REPLICAS,
+  )
+  for (let i = 0; i < 7; i++) {
+    const join = i === 0 ? joinAt(partition, 10) : undefined
+    assert.equal(sendBatch(partition, dataBatch(1, 'a', i), join), NONE)
+  }
+  await endAt(partition, 11, { committed: false })
+  for (const sequence of [0, 6]) {
+    const error = sendBatch(partition, dataBatch(1, 'new', sequence), joinAt(partition, 20))
+    assert.equal(error, OUT_OF_ORDER_SEQUENCE_NUMBER)
+  }
+  assert.equal(sendBatch(partition, dataBatch(1, 'new', 7), joinAt(partition, 20)), NONE)
+})
+
+test('a forgotten producer continues anywhere after a marker, but at 0 in version 2', async () => {
+  const { partition } = fixture()
+  await endAt(partition, 1)
+  const sent = { ...request(dataBatch(1, 'a', 9)), join: joinAt(partition, 2) }
+  assert.equal(partition.produce({ ...sent, hasEpochPerTransaction: true }).kind, 'refused')
+  assert.equal(partition.produce(sent).kind, 'accepted')
+})
+
+test('an orphan is aborted only as it was listed, and a later epoch never adopts its records', async () => {
+  const { clock, partition } = fixture()
+  const { transactions, producers } = partition
+  sendBatch(partition, dataBatch(1, 'a'), joinAt(partition, 10))
+  clock.ms += 7_200_000
+  producers.expire(1000)
+  assert.equal(producers.oldestTransactionAgeMs, 7_200_000)
+  const [listed] = transactions.unendedTransactions()
+  assert.equal(sendBatch(partition, dataBatch(1, 'b', 1)), NONE)
+  assert.equal(await transactions.abortOrphan(listed!), ErrorCode.INVALID_TXN_STATE)
+  assert.equal(await transactions.abortOrphan(transactions.unendedTransactions()[0]!), NONE)
+  sendBatch(partition, dataBatch(1, 'c', 2), joinAt(partition, 20))
+  sendBatch(partition, dataBatch(1, 'd', 0, 1), joinAt(partition, 30, 1))
+  await endAt(partition, 31, { producerEpoch: 1 })
+  assert.deepEqual(await readCommitted(partition), ['d'])
+})
+
+test('a restore may leave a transaction open, and no marker is written until it is over', async () => {
+  const { partition } = fixture({ config: { 'chronik.restoring': true } })
+  assert.equal(partition.restore({ records: dataBatch(1, 'a'), at: 0 }).kind, 'accepted')
+  const [open] = partition.transactions.unendedTransactions()
+  assert.equal(await partition.transactions.abortOrphan(open!), NOT_ENOUGH_REPLICAS)
+  partition.config = configWith()
+  assert.equal(await partition.transactions.abortOrphan(open!), NONE)
+  assert.equal(partition.lastStableOffset, 2)
+  assert.deepEqual(await readCommitted(partition), [])
+})

@@ -1,0 +1,209 @@
+// What a `read_committed` consumer receives, whatever happens to the log.
+
+import assert from 'node:assert/strict'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
+import { Level } from '../../base/format-level.ts'
+import { Limiter } from '../../env/limiter.ts'
+import { Prng } from '../../env/sim/prng.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { ReplicatedLogDouble } from '../../replicated/testing/double.ts'
+import { decodeProducerImage, encodeProducerSnapshot } from '../producer-snapshot.ts'
+import { batchOf, fixture, NOW_MS } from '../testing/fixture.ts'
+import { OlderDouble } from '../testing/older.ts'
+import { dataBatch, fetchCommitted, markerBatch, readCommitted } from '../testing/transactional.ts'
+import { decodeAbortedCheckpoint } from './aborted-checkpoint.ts'
+import { TXNINDEX_ENTRIES_MAX } from './aborted-list.ts'
+
+const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
+
+/** Offsets 0 and 2 are aborted at 3, 1 is committed at 4, 5 is open, and 6 is plain. */
+function mixed() {
+  const rig = fixture()
+  for (const batch of [
+    ...[dataBatch(1, 'aborted'), dataBatch(2, 'committed'), dataBatch(1, 'aborted', 1)],
+    ...[markerBatch(1, false), markerBatch(2, true), dataBatch(3, 'open'), batchOf(['plain'])],
+  ]) {
+    rig.log.append(batch)
+  }
+  rig.log.commit()
+  return rig
+}
+
+/** What should be read from these steps: a value with its producer, or that producer's marker. */
+function expected(steps: readonly { producerId: number; step: string | boolean }[]): string[] {
+  const values: string[] = []
+  for (const [i, { producerId, step }] of steps.entries()) {
+    if (typeof step === 'boolean') continue
+    const end = steps
+      .slice(i)
+      .find((one) => one.producerId === producerId && typeof one.step === 'boolean')
+    if (end === undefined) break
+    if (end.step === true) values.push(step)
+  }
+  return values
+}
+
+test('exactly the committed records, through restarts, snapshots, truncations and DeleteRecords', async () => {
+  for (let seed = 0; seed < 25; seed++) {
+    const random = new Prng(`transactions ${seed}`)
+    let { log, partition } = fixture()
+    log.autoCommit = false
+    const steps: { producerId: number; step: string | boolean }[] = []
+    for (let round = 0; round < 12; round++) {
+      const committed = log.logEnd
+      for (let i = 0; i < 6; i++) {
+        const producerId = random.below(3)
+        const step = random.below(2) === 0 ? `v${round}.${i}` : random.below(2) === 0
+        log.append(
+          typeof step === 'string' ? dataBatch(producerId, step) : markerBatch(producerId, step),
+        )
+        steps.push({ producerId, step })
+      }
+      if (random.below(2) === 0) partition.producers.snapshotWanted()
+      if (random.below(3) === 0) {
+        log.loseLeadership()
+        log.truncate(committed)
+        steps.length = committed.offset
+        log.lead({ established: false })
+      }
+      if (random.below(3) === 0) {
+        partition.close()
+        ;({ log, partition } = fixture({ log }))
+      }
+      log.commit()
+      const all = expected(steps)
+      const start = log.logStart
+      const wanted = all.filter((value) => steps.findIndex(({ step }) => step === value) >= start)
+      const got = await readCommitted(partition, start, 1 + random.below(300))
+      assert.deepEqual(got, wanted, `seed ${seed}, round ${round}`)
+      if (random.below(5) === 0) await partition.deleteRecords(random.below(log.highWatermark + 1))
+      assert.ok(partition.lastStableOffset! >= log.logStart)
+    }
+  }
+})
+
+test('nothing is shown while the state is loading, and listeners are woken when it is loaded', async () => {
+  const { log, partition: before } = mixed()
+  before.close()
+  const rebuilds = new Limiter(1)
+  rebuilds.run(() => {})
+  const { partition } = fixture({ log, rebuilds })
+  const { error, records, lastStableOffset } = await fetchCommitted(partition, 0)
+  assert.deepEqual([error, records, lastStableOffset], [ErrorCode.NONE, undefined, -1])
+  const asked = { timestampMs: -1, currentLeaderEpoch: -1, readCommitted: true }
+  const latest = partition.listOffset(asked)
+  let seen: number | undefined
+  partition.addListener({ onProgress: () => (seen = partition.lastStableOffset) })
+  await turn()
+  rebuilds.release()
+  assert.equal((await latest).offset, 5)
+  assert.equal(seen, 5)
+  log.append(batchOf(['later'], { timestampsMs: [NOW_MS + 5] }))
+  log.commit()
+  assert.equal((await partition.listOffset({ ...asked, timestampMs: NOW_MS + 1 })).offset, -1)
+})
+
+test('an installed replica knows the aborts between its first batch and its snapshot', async () => {
+  const { log: source, partition: leader } = mixed()
+  const log = new ReplicatedLogDouble({ follower: true })
+  await log.snapshots.adopt(
+    source.logEnd,
+    encodeProducerSnapshot(leader.producers.state, Level.TRANSACTIONS),
+  )
+  const { chunks } = source.read({ from: asOffset(0), below: source.logEnd.offset, maxBytes: 1e6 })
+  for (const chunk of chunks) log.replicate(chunk, asLeaderEpoch(1))
+  log.lead()
+  assert.deepEqual(await readCommitted(fixture({ log }).partition), ['committed'])
+})
+
+test('a snapshot below a removed marker does not leave its transaction open', async () => {
+  const { log, partition } = mixed()
+  partition.producers.snapshotWanted()
+  partition.close()
+  log.append(batchOf(['in the place of the marker']))
+  log.commit()
+  log.tombstonesRemovedBelow = asOffset(8)
+  const { partition: restarted } = fixture({ log })
+  await restarted.stable.load()
+  assert.equal(restarted.lastStableOffset, 8)
+})
+
+test('records from the bucket come with its aborted transactions', async () => {
+  const { log, partition: before } = mixed()
+  const older = new OlderDouble(log, asOffset(2))
+  older.aborted = await before.abortedIn(asOffset(0), asOffset(2))
+  before.producers.snapshotWanted()
+  assert.ok(await log.release(asOffset(2)))
+  before.close()
+  await log.txnIndex.discard()
+  const { partition } = fixture({ log, older })
+  assert.deepEqual(await readCommitted(partition), ['committed'])
+  assert.deepEqual(await partition.abortedIn(asOffset(0), asOffset(5)), older.aborted)
+})
+
+test('full index files leave memory, a corrupt one is rebuilt, and the log start deletes them', async () => {
+  const { log, partition } = fixture()
+  log.autoCommit = false
+  const [data, abort] = [dataBatch(1, 'x'.repeat(20)), markerBatch(1, false)]
+  for (let i = 0; i <= TXNINDEX_ENTRIES_MAX; i++) log.append(Buffer.concat([data, abort]))
+  log.commit()
+  for (let i = 0; i < 3; i++) await turn().then(() => partition.checkpoint())
+  assert.equal(log.txnIndex.files.size, 2)
+  log.txnIndex.files.get(asOffset(1))![12]! ^= 1
+  assert.equal((await fetchCommitted(partition, 0, 1)).error, ErrorCode.KAFKA_STORAGE_ERROR)
+  await partition.stable.load()
+  assert.equal((await fetchCommitted(partition, 2, 1)).aborted?.[0]?.lastOffset, 3)
+  await partition.deleteRecords(2 * TXNINDEX_ENTRIES_MAX)
+  for (let i = 0; i < 2; i++) await turn().then(() => partition.checkpoint())
+  assert.deepEqual([...log.txnIndex.files.keys()], [2 * TXNINDEX_ENTRIES_MAX + 1])
+})
+
+test('markers and aborted records are not lag', async () => {
+  const { log, partition } = mixed()
+  const count = (from: number) => partition.countUndelivered(asOffset(from), log.highWatermark)
+  assert.deepEqual([await count(0), await count(2), await count(5)], [4, 3, 0])
+  log.append(markerBatch(3, true))
+  for (let i = 0; i < 1500; i++) log.append(dataBatch(4, 'aborted', i))
+  log.append(markerBatch(4, false))
+  log.commit()
+  assert.equal(await count(7), log.highWatermark - 7)
+})
+
+function fixtureFile(name: string, bytes: Uint8Array): Uint8Array {
+  const file = join(import.meta.dirname, '..', 'fixtures', `${name}.bin`)
+  if (process.env['CHRONIK_WRITE_FIXTURE'] === 'transactions') {
+    assert.ok(!existsSync(file), `${file} is there, and fixtures never change`)
+    writeFileSync(file, bytes)
+  }
+  return readFileSync(file)
+}
+
+test('the fixtures of a snapshot with transactions and of the aborted index open', async () => {
+  const { log, partition } = mixed()
+  await turn().then(() => partition.checkpoint())
+  partition.close()
+  await log.txnIndex.discard()
+  await fixture({ log }).partition.stable.load()
+  await turn()
+  const { state } = partition.producers
+  const snapshot = fixtureFile(
+    'producer-snapshot-v3',
+    encodeProducerSnapshot(state, Level.TRANSACTIONS),
+  )
+  assert.deepEqual(decodeProducerImage(snapshot), {
+    entries: [...state.entries()],
+    ledger: {
+      open: [{ producerId: 3, producerEpoch: 0, firstOffset: 5, lastOffset: 5, startedMs: NOW_MS }],
+      ...{ ending: [], lastMarkerOffset: 4, recordsEnd: 7 },
+    },
+  })
+  const checkpoint = fixtureFile('txnindex-checkpoint-v1', log.txnIndex.checkpoint!)
+  const { at, open, files } = decodeAbortedCheckpoint(checkpoint)!
+  assert.deepEqual([at.offset, [...open], files.map(({ base }) => base)], [7, [[3, 5]], [3]])
+  // Kafka's layout: version, producer id, first offset, marker, last stable offset.
+  const entry = ['0000', ...[1, 0, 3, 1].map((n) => String(n).padStart(16, '0'))].join('')
+  assert.equal(Buffer.from(log.txnIndex.files.get(asOffset(3))!).toString('hex'), entry)
+})

@@ -1,0 +1,61 @@
+// What storage does for transactions: the files of the aborted index, and markers on a full disk.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asLogId, asOffset } from '../base/brand.ts'
+import { Level } from '../base/format-level.ts'
+import { stampBatches } from '../records/batch-header.ts'
+import { buildMarker } from '../records/markers.ts'
+import { append, create, found, World } from './testing/world.ts'
+
+const update = (base: number) => ({
+  generation: 0,
+  changed: [{ base: asOffset(base), bytes: Uint8Array.of(base) }],
+  kept: [asOffset(base)],
+  checkpoint: Uint8Array.of(base),
+})
+
+test('the checkpoint survives a power cut but not an install, and the files go with their log', async () => {
+  const world = new World()
+  const names = () =>
+    world.host.files
+      .files()
+      .flatMap(({ path }) => (path.includes('txnindex') ? [path.split('/').at(-1)] : []))
+  const first = await world.open()
+  await world.do(first.raiseLevel(Level.TRANSACTIONS))
+  append(create(first))
+  await world.do(first.flush())
+  for (const base of [1, 2]) assert.ok(await world.do(found(first).txnIndex.save(update(base))))
+  assert.deepEqual(names().toSorted(), ['00000000000000000002.txnindex', 'txnindex.checkpoint'])
+  world.host.powerCut('lose')
+  const log = found(await world.open())
+  assert.deepEqual(await world.do(log.txnIndex.readCheckpoint()), Uint8Array.of(2))
+  log.install({ logStart: asOffset(0), epochs: log.epochs.entries.slice() })
+  const stale = log.txnIndex.save(update(3))
+  await world.do(log.settled())
+  assert.equal(await world.do(stale), false)
+  world.host.powerCut('lose')
+  const store = await world.open()
+  assert.equal(await world.do(found(store).txnIndex.readCheckpoint()), undefined)
+  store.drop(asLogId('a'))
+  await world.do(store.close())
+  assert.deepEqual(names(), [])
+})
+
+test('a marker is accepted when producers are refused for lack of space', async () => {
+  const world = new World()
+  world.host.files.capacityBytes = 800_000
+  const store = await world.open({ freeBytesMin: 200_000 })
+  const log = create(store)
+  await assert.rejects(async () => {
+    for (;;) await world.do(Promise.resolve(append(log, 5000)).then(() => log.settled()))
+  }, /disk is full/)
+  const marker = buildMarker(
+    { producerId: 1, producerEpoch: 0, committed: false, coordinatorEpoch: 1 },
+    1000,
+  )
+  assert.throws(() => append(log, 1), /disk is full/)
+  log.append(marker, stampBatches(marker, log.end.offset, log.end.epoch))
+  await world.do(log.settled())
+  assert.deepEqual(log.durable, log.end)
+})
