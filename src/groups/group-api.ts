@@ -16,6 +16,7 @@ import type { offsetCommit } from '../protocol/messages/offset-commit.ts'
 import type { offsetDelete } from '../protocol/messages/offset-delete.ts'
 import type { offsetFetch } from '../protocol/messages/offset-fetch.ts'
 import type { syncGroup } from '../protocol/messages/sync-group.ts'
+import type { ShareStatePort } from '../protocol/share-state-port.ts'
 import type { ReplicatedLog } from '../replicated/replicated-log.ts'
 import type { Route } from '../replicated/shard-router.ts'
 import type { GroupShard } from './group-shard.ts'
@@ -135,4 +136,6 @@ export interface GroupCoordinatorOptions {
   /** In force now. */
   readonly configs: () => BrokerConfigs
   readonly metadata: GroupMetadataPort
+  /** A function, because the share coordinator is built after this one. Share groups need it. */
+  readonly shareState?: (() => ShareStatePort) | undefined
 }

@@ -22,6 +22,7 @@ export class GroupHost {
   readonly env: GroupHostOptions['env']
   readonly configs: GroupHostOptions['configs']
   readonly metadata: GroupHostOptions['metadata']
+  readonly shareState: GroupHostOptions['shareState']
   readonly shard: GroupHostOptions['shard']
   readonly stored: StoredGroups
   readonly offsets: ShardOffsets
@@ -36,6 +37,7 @@ export class GroupHost {
     this.env = options.env
     this.configs = options.configs
     this.metadata = options.metadata
+    this.shareState = options.shareState
     this.shard = options.shard
     this.stored = options.stored
     this.offsets = options.offsets

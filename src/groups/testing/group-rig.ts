@@ -18,6 +18,7 @@ import { offsetDelete } from '../../protocol/messages/offset-delete.ts'
 import { offsetFetch } from '../../protocol/messages/offset-fetch.ts'
 import { syncGroup } from '../../protocol/messages/sync-group.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
+import type { ShareStatePort } from '../../protocol/share-state-port.ts'
 import { ReplicatedLogDouble } from '../../replicated/testing/double.ts'
 import { VirtualTime } from '../../replicated/testing/virtual-time.ts'
 import type { GroupMetadataPort, GroupRequestContext } from '../group-api.ts'
@@ -43,6 +44,7 @@ export interface GroupRigOptions {
   readonly logs?: readonly ReplicatedLogDouble[]
   readonly configs?: Readonly<Record<string, string>>
   readonly topics?: ReadonlyMap<string, number>
+  readonly shareState?: () => ShareStatePort
 }
 
 export class GroupRig {
@@ -88,6 +90,7 @@ export class GroupRig {
         },
       },
       configs: () => configs,
+      shareState: options.shareState,
       metadata: {
         ...this.#metadata(),
         groupConfigs: () =>
