@@ -19,6 +19,7 @@ import type { syncGroup } from '../protocol/messages/sync-group.ts'
 import type { ShareStatePort } from '../protocol/share-state-port.ts'
 import type { ReplicatedLog } from '../replicated/replicated-log.ts'
 import type { Route } from '../replicated/shard-router.ts'
+import type { ConsumerGroupDescription } from './consumer/describe.ts'
 import type { GroupShard } from './group-shard.ts'
 
 export interface GroupRequestContext {
@@ -101,6 +102,8 @@ export interface GroupCoordinatorControl {
     /** -1 on an error. */
     readonly partition: number
   }>
+  /** For ConsumerGroupDescribe. */
+  describeConsumerGroup(groupId: string): Promise<ConsumerGroupDescription>
   /** The shard that coordinates the group on this node. The APIs of heartbeat-based groups work on its `host`. */
   route(groupId: string): Route<GroupShard>
   close(): void

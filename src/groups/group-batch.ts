@@ -40,9 +40,19 @@ export class GroupBatch {
     value: NoInfer<Value> | null,
   ): void {
     if (value === null && table.get(recordType, subject) === undefined) return
+    this.records.push(this.putInMemory(table, recordType, subject, value))
+  }
+
+  /** As `put`, but the record is not written. Only for a change that the next coordinator can do without. */
+  putInMemory<Value>(
+    table: RecordTable,
+    recordType: RecordType<Value>,
+    subject: string,
+    value: NoInfer<Value> | null,
+  ): KeyedRecord {
     const record: KeyedRecord = { type: 'keyed', recordType, group: table.group, subject, value }
     this.#undo.push({ table, record: table.apply(record) })
-    this.records.push(record)
+    return record
   }
 
   /** Gives the id to a new group. The tombstones of its predecessor are in the same batch, so the id never has two types. */
@@ -62,6 +72,6 @@ export class GroupBatch {
   }
 
   rollBack(): void {
-    for (const { table, record } of this.#undo.toReversed()) table.apply(record)
+    for (const { table, record } of this.#undo.splice(0).toReversed()) table.apply(record)
   }
 }

@@ -7,6 +7,11 @@ import { type Route, ShardRouter } from '../replicated/shard-router.ts'
 import { ClassicGroup, failedJoin, failedSync } from './classic/classic-group.ts'
 import { describeClassicGroup, type GroupDescription } from './classic/describe.ts'
 import type { CommittedEntry, IsGone } from './committed-offsets.ts'
+import {
+  type ConsumerGroupDescription,
+  describeConsumerGroup,
+  undescribedConsumerGroup,
+} from './consumer/describe.ts'
 import type { Group } from './group.ts'
 import type {
   DeleteGroupsRequest,
@@ -34,6 +39,7 @@ import type {
   SyncGroupRequest,
   SyncGroupResponse,
 } from './group-api.ts'
+import { GroupError } from './group-batch.ts'
 import { groupPartition } from './group-partition.ts'
 import { GroupShard } from './group-shard.ts'
 import { commitGroupOffsets } from './offset-commit.ts'
@@ -227,6 +233,12 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
       errorCode: ErrorCode.GROUP_ID_NOT_FOUND,
       errorMessage: `Group ${groupId} ${group === undefined ? 'not found' : 'is not a classic group'}.`,
     })
+  }
+
+  async describeConsumerGroup(groupId: string): Promise<ConsumerGroupDescription> {
+    const { shard, errorCode } = this.route(groupId)
+    if (shard === undefined) return undescribedConsumerGroup(groupId, new GroupError(errorCode))
+    return describeConsumerGroup(shard.host, groupId)
   }
 
   async deleteGroups(

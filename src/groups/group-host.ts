@@ -72,7 +72,7 @@ export class GroupHost {
     if (this.shard.unavailable !== ErrorCode.NONE) return new GroupError(this.shard.unavailable)
     const before = this.#groups.get(groupId)
     const batch = new GroupBatch(before)
-    let response = decide(batch)
+    let response = undoneOnThrow(batch, () => decide(batch))
     const isNew = before === undefined && batch.group !== undefined
     if (!(response instanceof GroupError) && isNew && !this.mayAddGroup()) {
       const message = 'The coordinator has reached its limit of groups (chronik.groups.max).'
@@ -102,7 +102,10 @@ export class GroupHost {
 
   #append(groupId: string, batch: GroupBatch): Promise<ErrorCode> {
     const { records, group } = batch
-    const write = records.length > 0 ? this.shard.append(records, { key: groupId }) : undefined
+    const write =
+      records.length === 0
+        ? undefined
+        : undoneOnThrow(batch, () => this.shard.append(records, { key: groupId }))
     if (write?.accepted === false) {
       batch.rollBack()
     } else if (this.shard.serving !== undefined) {
@@ -110,5 +113,15 @@ export class GroupHost {
       batch.runEffects()
     }
     return write?.settled ?? this.shard.flushed(groupId)
+  }
+}
+
+/** An exception, such as from a string that is too long to encode, must not leave the group ahead of the log. */
+function undoneOnThrow<Result>(batch: GroupBatch, run: () => Result): Result {
+  try {
+    return run()
+  } catch (error) {
+    batch.rollBack()
+    throw error
   }
 }

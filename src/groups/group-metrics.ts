@@ -37,6 +37,19 @@ export function declareGroupMetrics(
   metrics.readEach(
     'gauge',
     {
+      name: 'chronik_group_epoch',
+      help: 'The epoch of a group, or the generation of a classic one, which rises with each rebalance; type is classic, consumer or share',
+      labels: ['group', 'type'],
+    },
+    function* () {
+      for (const { group } of coordinator.coordinated()) {
+        yield { labels: [group.groupId, group.type], value: group.epoch }
+      }
+    },
+  )
+  metrics.readEach(
+    'gauge',
+    {
       name: 'chronik_group_lag_records',
       help: 'Consumer lag: the high watermark of a partition minus the committed offset of the group',
       labels: ['group', 'topic', 'partition'],

@@ -37,6 +37,8 @@ export interface Group {
   /** Null: the group only stores offsets. */
   readonly protocolType: string | null
   readonly memberCount: number
+  /** Rises with each rebalance; a classic group's generation. */
+  readonly epoch: number
   /** Whether DeleteGroups may delete it. */
   readonly isEmpty: boolean
   /** Whether it is deleted automatically once it has no offsets. */

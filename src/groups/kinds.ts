@@ -1,7 +1,6 @@
 // The types of group, besides classic ones, whose records this build reads.
 
+import { CONSUMER_GROUP_KIND } from './consumer/consumer-group.ts'
 import type { GroupKind } from './heartbeat/heartbeat-group.ts'
 
-export const GROUP_KINDS: readonly GroupKind[] = [
-  //
-]
+export const GROUP_KINDS: readonly GroupKind[] = [CONSUMER_GROUP_KIND]

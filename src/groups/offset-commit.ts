@@ -1,8 +1,9 @@
-// OffsetCommit: checks each offset, commits those that may be, and answers for all. Since version 10 topics go by id.
+// OffsetCommit and TxnOffsetCommit: checks each offset, appends those that are valid as one batch, and answers for all.
 
 import { NO_EPOCH } from '../base/epoch-table.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { Route } from '../replicated/shard-router.ts'
+import type { CommittedEntry } from './committed-offsets.ts'
 import type {
   GroupCoordinatorOptions,
   GroupMetadataPort,
@@ -10,13 +11,21 @@ import type {
   OffsetCommitRequest,
   OffsetCommitResponse,
 } from './group-api.ts'
-import type { CommittedEntry } from './committed-offsets.ts'
-import type { GroupShard } from './group-shard.ts'
+import type { GroupShard, OffsetCommit } from './group-shard.ts'
 
+/** The first version of OffsetCommit that names topics by id. */
 const TOPIC_IDS_SINCE = 10
 
 type RequestTopic = OffsetCommitRequest['topics'][number]
 type RequestPartition = RequestTopic['partitions'][number]
+
+/** How the offsets of a request get into the log. */
+export interface CommitPath {
+  readonly byId: boolean
+  readonly isTransactional: boolean
+  /** Checks the member and appends, before it returns. */
+  readonly append: (commit: OffsetCommit) => Promise<ErrorCode>
+}
 
 export async function commitGroupOffsets(
   routeOf: () => Route<GroupShard>,
@@ -24,15 +33,48 @@ export async function commitGroupOffsets(
   context: GroupRequestContext,
   options: GroupCoordinatorOptions,
 ): Promise<OffsetCommitResponse> {
+  const byId = context.apiVersion >= TOPIC_IDS_SINCE
   const { metadata } = options
-  // Clients may have heard of a new topic before this node has, and take its refusal for final. Without a controller it may not
-  // have heard either that a topic is another one by now, and would drop its offsets when it does.
-  const cutOff = !metadata.hasController()
-  if (cutOff || request.topics.some((topic) => isUnknown(topic, context, options))) {
-    const caughtUp = await metadata.caughtUp()
-    if (cutOff && !caughtUp) return refusedAll(request, ErrorCode.COORDINATOR_NOT_AVAILABLE)
+  if (needsCatchUp(request, byId, metadata) && !(await catchUpForCommit(metadata))) {
+    return refusedCommit(request, ErrorCode.COORDINATOR_NOT_AVAILABLE)
   }
   const { shard, errorCode } = routeOf()
+  const append: CommitPath['append'] = (commit) =>
+    shard?.commit(commit) ?? Promise.resolve(errorCode)
+  return appendOffsets(request, context, options, { byId, isTransactional: false, append })
+}
+
+/**
+ * Clients may have heard of a new topic before this node has, and take its refusal for final. Without a controller this node may not have
+ * heard either that a topic was recreated, and would drop its offsets when it does.
+ */
+export function needsCatchUp(
+  { topics }: Pick<OffsetCommitRequest, 'topics'>,
+  byId: boolean,
+  metadata: GroupMetadataPort,
+): boolean {
+  const isUnknown = (topic: RequestTopic): boolean => {
+    const name = byId ? metadata.topicName(topic.topicId) : topic.name
+    const count = name === undefined ? 0 : (metadata.partitionCount(name) ?? 0)
+    return topic.partitions.some(({ partitionIndex }) => partitionIndex >= count)
+  }
+  return !metadata.hasController() || topics.some(isUnknown)
+}
+
+/** False if this node is cut off from the controller. */
+export async function catchUpForCommit(metadata: GroupMetadataPort): Promise<boolean> {
+  const hadController = metadata.hasController()
+  return (await metadata.caughtUp()) || hadController
+}
+
+/** Topics are checked in the turn of the append, so a topic's deletion either refuses an offset or covers it. */
+export async function appendOffsets(
+  request: OffsetCommitRequest,
+  context: GroupRequestContext,
+  options: GroupCoordinatorOptions,
+  { byId, isTransactional, append }: CommitPath,
+): Promise<OffsetCommitResponse> {
+  const { metadata } = options
   const nowMs = options.env.clock.nowMs()
   const { retentionTimeMs } = request
   const times = {
@@ -44,7 +86,7 @@ export async function commitGroupOffsets(
   const offsets: CommittedEntry[] = []
   /** What each partition is told unless the commit itself fails. */
   const answers = request.topics.map((topic) => {
-    const name = nameOf(topic, context, options)
+    const name = byId ? metadata.topicName(topic.topicId) : topic.name
     const partitions = topic.partitions.map((partition) => {
       const refused = refusal(name, partition, context, options)
       if (refused === ErrorCode.NONE && name !== undefined) {
@@ -53,7 +95,7 @@ export async function commitGroupOffsets(
           offset: committedOffset,
           leaderEpoch: isOfMember ? epochOf(name, partition, metadata) : NO_EPOCH,
           metadata: partition.committedMetadata ?? '',
-          topicId: options.metadata.topicId(name),
+          topicId: metadata.topicId(name),
           ...times,
         }
         offsets.push({ topic: name, partition: partitionIndex, entry })
@@ -63,8 +105,7 @@ export async function commitGroupOffsets(
     return { name: topic.name, topicId: topic.topicId, partitions }
   })
   const { apiVersion, isOfRestore = false } = context
-  const commit = { ...request, offsets, apiVersion, isOfRestore, isTransactional: false }
-  const outcome = shard === undefined ? errorCode : await shard.commit(commit)
+  const outcome = await append({ ...request, offsets, apiVersion, isOfRestore, isTransactional })
   if (outcome === ErrorCode.NONE) return { topics: answers }
   const topics = answers.map((topic) => ({
     ...topic,
@@ -89,7 +130,10 @@ function epochOf(
   return committedLeaderEpoch <= current ? committedLeaderEpoch : NO_EPOCH
 }
 
-function refusedAll({ topics }: OffsetCommitRequest, errorCode: ErrorCode): OffsetCommitResponse {
+export function refusedCommit(
+  { topics }: Pick<OffsetCommitRequest, 'topics'>,
+  errorCode: ErrorCode,
+): OffsetCommitResponse {
   const refusedPartition = ({ partitionIndex }: RequestPartition) => ({ partitionIndex, errorCode })
   return {
     topics: topics.map(({ name, topicId, partitions }) => ({
@@ -100,37 +144,16 @@ function refusedAll({ topics }: OffsetCommitRequest, errorCode: ErrorCode): Offs
   }
 }
 
-function nameOf(
-  topic: RequestTopic,
-  { apiVersion }: GroupRequestContext,
-  { metadata }: GroupCoordinatorOptions,
-): string | undefined {
-  return apiVersion >= TOPIC_IDS_SINCE ? metadata.topicName(topic.topicId) : topic.name
-}
-
-/** Or a partition of it. */
-function isUnknown(
-  topic: RequestTopic,
-  context: GroupRequestContext,
-  options: GroupCoordinatorOptions,
-): boolean {
-  const name = nameOf(topic, context, options)
-  const count = name === undefined ? 0 : (options.metadata.partitionCount(name) ?? 0)
-  return topic.partitions.some(({ partitionIndex }) => partitionIndex >= count)
-}
-
+/** `topic` is undefined if the request names an unknown topic id. */
 function refusal(
   topic: string | undefined,
   { partitionIndex, committedMetadata }: RequestPartition,
-  { apiVersion, mayCommit }: GroupRequestContext,
+  { mayCommit }: GroupRequestContext,
   { metadata, configs }: GroupCoordinatorOptions,
 ): ErrorCode {
-  const count = topic === undefined ? undefined : metadata.partitionCount(topic)
-  if (topic === undefined && apiVersion >= TOPIC_IDS_SINCE) return ErrorCode.UNKNOWN_TOPIC_ID
-  if (topic !== undefined && mayCommit?.(topic) === false) {
-    return ErrorCode.TOPIC_AUTHORIZATION_FAILED
-  }
-  if (count === undefined || partitionIndex < 0 || partitionIndex >= count) {
+  if (topic === undefined) return ErrorCode.UNKNOWN_TOPIC_ID
+  if (mayCommit?.(topic) === false) return ErrorCode.TOPIC_AUTHORIZATION_FAILED
+  if (partitionIndex < 0 || partitionIndex >= (metadata.partitionCount(topic) ?? 0)) {
     return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
   }
   // Kafka compares the length of the text with a limit of bytes.

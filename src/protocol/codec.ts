@@ -73,6 +73,7 @@ interface CompiledField extends WalkedField {
 
 interface TaggedField extends CompiledField {
   readonly tag: number
+  readonly writesNull: boolean
 }
 
 function within(version: number, since: number | undefined, until: number | undefined): boolean {
@@ -106,7 +107,7 @@ function structCodec(node: StructNode, version: Version, options: Nullability): 
   const defaults: Values = {}
   for (const field of node.fields) {
     defaults[field.name] = defaultOf(field)
-    const { since, until, tag, taggedSince, ignorable } = field.options
+    const { since, until, tag, taggedSince, ignorable, writesNull = false } = field.options
     if (!within(version.number, since, until)) {
       if (ignorable !== true) absent.push(field)
     } else if (tag !== undefined && within(version.number, taggedSince, undefined)) {
@@ -114,7 +115,9 @@ function structCodec(node: StructNode, version: Version, options: Nullability): 
         version.flexible,
         () => `tagged field ${field.name} in a version without tagged fields`,
       )
-      tagged.push({ ...compileField(field, version), tag })
+      const compiled = compileField(field, version)
+      const codec = writesNull ? withZeroForNull(compiled.codec) : compiled.codec
+      tagged.push({ ...compiled, codec, tag, writesNull })
     } else {
       plain.push(compileField(field, version))
     }
@@ -170,6 +173,20 @@ function nullableStruct(
   }
 }
 
+/** See `FieldOptions.writesNull`. Only null and an empty array take a single byte. */
+function withZeroForNull(codec: ValueCodec): ValueCodec {
+  return {
+    bytesMin: 1,
+    decode(reader) {
+      if (reader.remaining > 1) return codec.decode(reader)
+      reader.skip(1)
+      return null
+    },
+    encode: (writer, value) =>
+      value === null || value === undefined ? writer.int8(0) : codec.encode(writer, value),
+  }
+}
+
 /** KIP-482: the tags ascend; what is unknown is skipped. */
 function decodeTagged(reader: Reader, known: readonly TaggedField[], value: Values): void {
   const count = reader.unsignedVarint()
@@ -195,9 +212,9 @@ function decodeTagged(reader: Reader, known: readonly TaggedField[], value: Valu
 
 function encodeTagged(writer: Writer, tagged: readonly TaggedField[], value: Values): void {
   if (tagged.length === 0) return writer.unsignedVarint(0)
-  const isPresent = ({ name, default: standard }: TaggedField): boolean => {
+  const isPresent = ({ name, default: standard, writesNull }: TaggedField): boolean => {
     const given = value[name]
-    return given !== undefined && !sameValue(given, standard)
+    return writesNull || (given !== undefined && !sameValue(given, standard))
   }
   if (!tagged.some(isPresent)) return writer.unsignedVarint(0)
   const present = tagged.filter(isPresent)

@@ -60,6 +60,8 @@ export interface FieldOptions<Value = unknown> {
   readonly tag?: number
   /** First version in which the field is tagged; all, when absent. */
   readonly taggedSince?: number
+  /** Kafka's classes write a tagged nullable struct or array also when it is null, as the byte 0. They read an empty one back as null. */
+  readonly writesNull?: boolean
 }
 
 export interface Field<

@@ -182,13 +182,16 @@ const kafkaOnly: readonly KafkaOnly[] = [
     why: 'two-phase commit (KIP-939) is not supported',
   },
   {
-    names: [
-      'group.consumer.',
-      'group.coordinator.rebalance.protocols',
-      'group.share.',
-      'group.streams.',
-    ],
-    why: 'only classic consumer groups are supported so far',
+    names: ['group.share.', 'group.streams.'],
+    why: 'streams groups are not supported, and share groups need no such setting',
+  },
+  {
+    names: ['group.coordinator.rebalance.protocols'],
+    why: 'the classic, consumer and share protocols are always enabled, and streams groups are not supported',
+  },
+  {
+    names: ['group.consumer.assignor.offload.enable', 'group.consumer.regex.refresh.interval.ms'],
+    why: 'assignors run on the event loop, and patterns are resolved again whenever topics or ACLs change',
   },
   {
     names: ['remote.log.storage.system.enable'],

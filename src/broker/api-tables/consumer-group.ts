@@ -1,7 +1,31 @@
 // The handlers of the consumer protocol (KIP-848) and of offsets in transactions, with the ACL operations that each needs.
 
+import { APIS } from '../../protocol/apis.ts'
+import { AclOperation } from '../../security/rights.ts'
+import { served } from '../dispatcher.ts'
+import {
+  ConsumerGroupDescribeHandler,
+  ConsumerGroupHeartbeatHandler,
+} from '../handlers/consumer-groups.ts'
+import { TxnOffsetCommitHandler } from '../handlers/txn-offset-commit.ts'
 import type { Services } from '../services.ts'
 
-export function consumerGroupApis(_services: Services) {
-  return {}
+const { read, write, describe } = AclOperation
+
+export function consumerGroupApis(services: Services) {
+  return {
+    TxnOffsetCommit: served(APIS.TxnOffsetCommit, new TxnOffsetCommitHandler(services), {
+      each: { transactionalId: [write], group: [read], topic: [read] },
+    }),
+    ConsumerGroupHeartbeat: served(
+      APIS.ConsumerGroupHeartbeat,
+      new ConsumerGroupHeartbeatHandler(services),
+      { each: { group: [read], topic: [describe] } },
+    ),
+    ConsumerGroupDescribe: served(
+      APIS.ConsumerGroupDescribe,
+      new ConsumerGroupDescribeHandler(services),
+      { each: { group: [describe], topic: [describe] } },
+    ),
+  }
 }

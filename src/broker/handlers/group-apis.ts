@@ -12,9 +12,8 @@ import type {
   GroupRequestContext,
   ListGroupsRequest,
   ListGroupsResponse,
-  OffsetCommitRequest,
-  OffsetCommitResponse,
 } from '../../groups/group-api.ts'
+import { refusedCommit } from '../../groups/offset-commit.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { authorizedOperations } from '../../security/authorized-operations.ts'
 import { allowsOnCluster, quietly } from '../../security/authorizer.ts'
@@ -44,17 +43,17 @@ type Failed<Request, Response> = (
   context: RequestContext,
 ) => Response
 
+export function groupRequestContext(context: RequestContext): GroupRequestContext {
+  const { clientId, clientHost, version } = context
+  return { clientId: clientId ?? '', clientHost: `/${clientHost}`, apiVersion: version }
+}
+
 function handler<Request, Response>(
   call: Call<Request, Response>,
   failed: Failed<Request, Response>,
 ): ApiHandler<Request, Response> {
   return {
-    handle: (context, request) =>
-      call(request, context, {
-        clientId: context.clientId ?? '',
-        clientHost: `/${context.clientHost}`,
-        apiVersion: context.version,
-      }),
+    handle: (context, request) => call(request, context, groupRequestContext(context)),
     failed,
     notes:
       'The classic group protocol is fully supported. Unlike in Kafka, an offset that is committed from outside the group ' +
@@ -67,17 +66,6 @@ function handler<Request, Response>(
 
 const COMMIT_NOTES =
   'An offset or a retention time beyond ±2^53 is accepted, and stored as the nearest value within that range.'
-
-function commitFailed(request: OffsetCommitRequest, errorCode: ErrorCode): OffsetCommitResponse {
-  return {
-    throttleTimeMs: 0,
-    topics: request.topics.map(({ name, topicId, partitions }) => ({
-      name,
-      topicId,
-      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
-    })),
-  }
-}
 
 async function listGroups(
   { authorizer, groups }: GroupServices,
@@ -228,7 +216,7 @@ export function groupApiHandlers(services: GroupServices): {
         members: [],
       }),
     ),
-    offsetCommit: { ...inGroup(read, offsets.commit, commitFailed), notes: COMMIT_NOTES },
+    offsetCommit: { ...inGroup(read, offsets.commit, refusedCommit), notes: COMMIT_NOTES },
     offsetFetch: handler(offsets.fetch, fetchFailed),
     listGroups: handler(listGroups.bind(undefined, services), (_request, errorCode) => ({
       throttleTimeMs: 0,

@@ -102,6 +102,20 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
       refused: [GROUP],
     },
   ],
+  TxnOffsetCommit: [
+    {
+      versions: [0, 5],
+      request: {
+        ...{ transactionalId: 'x', groupId: 'g', producerId: 1, producerEpoch: 0 },
+        topics: topics.map(({ name }) => ({ name, partitions: committed })),
+      },
+      refused: [TRANSACTIONAL_ID],
+    },
+  ],
+  ConsumerGroupHeartbeat: [
+    { request: { ...member, memberEpoch: 0, subscribedTopicNames: ['there'] }, refused: [GROUP] },
+  ],
+  ConsumerGroupDescribe: [{ request: { groupIds: ['g', 'h'] }, refused: [GROUP] }],
   OffsetFetch: [
     {
       versions: [1, 7],

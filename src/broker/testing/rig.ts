@@ -8,6 +8,7 @@ import type { ListenTls } from '../../env/tls.ts'
 import { Controller } from '../../controller/controller.ts'
 import type { MetadataView } from '../../controller/metadata-view.ts'
 import { METADATA_LOG_ID } from '../../controller/metadata-image.ts'
+import { ZERO_UUID } from '../../protocol/schema.ts'
 import type { GroupApi, GroupCoordinatorControl } from '../../groups/group-api.ts'
 import { APIS } from '../../protocol/apis.ts'
 import { LogHostDouble, ReplicatedLogDouble } from '../../replicated/testing/double.ts'
@@ -34,7 +35,24 @@ export class LinesLog implements Logger {
   }
 }
 
-/** Answers nothing but what a test gives it. */
+const ASSIGNED = { topicPartitions: [{ topicId: ZERO_UUID, topicName: 'there', partitions: [0] }] }
+const CONSUMER_GROUP = {
+  ...{
+    errorCode: 0,
+    groupState: 'Stable',
+    groupEpoch: 2,
+    assignmentEpoch: 2,
+    assignorName: 'range',
+  },
+  members: [
+    {
+      ...{ memberId: 'm', memberEpoch: 2, clientId: '', clientHost: '' },
+      ...{ subscribedTopicNames: ['there'], assignment: ASSIGNED, targetAssignment: ASSIGNED },
+    },
+  ],
+}
+
+/** Answers nothing but what a test gives it, and that every consumer group reads the topic `there`. */
 export function groupsDouble(
   changes: Partial<GroupApi & GroupCoordinatorControl> = {},
 ): GroupApi & GroupCoordinatorControl {
@@ -54,6 +72,7 @@ export function groupsDouble(
     removePartition: () => {},
     onTopicsDeleted: () => {},
     findCoordinator: unexpected,
+    describeConsumerGroup: (groupId) => Promise.resolve({ ...CONSUMER_GROUP, groupId }),
     route: () => ({ shard: undefined, errorCode: 16 }),
     close: () => {},
     ...changes,

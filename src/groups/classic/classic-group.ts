@@ -139,6 +139,10 @@ export class ClassicGroup implements Group {
     return this.members.size
   }
 
+  get epoch(): number {
+    return this.generation
+  }
+
   get isEmpty(): boolean {
     return this.#state === 'Empty'
   }

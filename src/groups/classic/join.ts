@@ -9,7 +9,7 @@ import type { GroupRequestContext, JoinGroupRequest, JoinGroupResponse } from '.
 import { type GroupWorld, joined, type Rebalancer } from './rebalance.ts'
 
 /** KIP-394: a dynamic member first gets its id, then joins with it. */
-const MEMBER_ID_REQUIRED_SINCE = 4
+export const MEMBER_ID_REQUIRED_SINCE = 4
 /** KIP-814: the leader may be told to keep the assignment. */
 const SKIP_ASSIGNMENT_SINCE = 9
 
@@ -59,7 +59,7 @@ export class Joins {
       if (!this.#accepts(group, request.memberId)) {
         group.remove(request.memberId)
         answer({ ...failedJoin(''), errorCode: ErrorCode.GROUP_MAX_SIZE_REACHED })
-      } else if (protocolsBytes(request) > PROTOCOLS_BYTES_MAX) {
+      } else if (hasTooLargeProtocols(request)) {
         answer({ ...failedJoin(request.memberId), errorCode: ErrorCode.MESSAGE_TOO_LARGE })
       } else if (!group.supportsProtocols(request.protocolType, request.protocols)) {
         const errorCode = ErrorCode.INCONSISTENT_GROUP_PROTOCOL
@@ -218,6 +218,10 @@ export class Joins {
   }
 }
 
-function protocolsBytes({ protocols }: JoinGroupRequest): number {
-  return protocols.reduce((sum, { name, metadata }) => sum + name.length + metadata.length, 0)
+export function hasTooLargeProtocols({ protocols }: JoinGroupRequest): boolean {
+  const bytes = protocols.reduce(
+    (sum, { name, metadata }) => sum + name.length + metadata.length,
+    0,
+  )
+  return bytes > PROTOCOLS_BYTES_MAX
 }

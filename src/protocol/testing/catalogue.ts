@@ -2,6 +2,7 @@
 
 import { APIS } from '../apis.ts'
 import type { MessageFormat } from '../message.ts'
+import { CONSUMER_GROUP_RECORD_FORMATS } from '../persisted/consumer-group.ts'
 import {
   consumerProtocolAssignment,
   consumerProtocolSubscription,
@@ -16,6 +17,7 @@ export const MESSAGES: readonly MessageFormat<unknown, unknown>[] = [
     api.request,
     api.response,
   ]),
+  ...CONSUMER_GROUP_RECORD_FORMATS,
   consumerProtocolAssignment,
   consumerProtocolSubscription,
   groupMetadataKey,

@@ -2,7 +2,7 @@
 // is legal there, edges more often than chance would give them; the others keep their defaults, so that decoding what was
 // encoded gives the value back.
 
-import { defaultOf } from '../defaults.ts'
+import { defaultOf, sameValue } from '../defaults.ts'
 import type { MessageFormat } from '../message.ts'
 import { INT64_MAX } from '../reader.ts'
 import type { Field, ScalarKind, StructNode, TypeNode } from '../schema.ts'
@@ -59,7 +59,9 @@ function generateField(field: Field, version: number, random: Random, size: Size
     if (value !== null || mayBeNull(field, version)) return value
   }
   if (mayBeNull(field, version) && random() < 0.2) return null
-  return generateType(field.type, version, random, size)
+  const value = generateType(field.type, version, random, size)
+  const isEmpty = sameValue(value, defaultOf({ type: field.type, options: {} }))
+  return field.options.writesNull === true && isEmpty ? null : value
 }
 
 function generateType(node: TypeNode, version: number, random: Random, size: Size): unknown {

@@ -1,0 +1,98 @@
+// TxnOffsetCommit (0-6): checks the ACLs, and connects the group coordinator to the transaction coordinator and to the producer state of
+// its partition.
+
+import { OFFSETS_TOPIC } from '../../controller/metadata-image.ts'
+import type { OffsetCommitResponse } from '../../groups/group-api.ts'
+import { refusedCommit } from '../../groups/offset-commit.ts'
+import {
+  commitTransactionalOffsets,
+  type OffsetsTransactionPort,
+  TXN_OFFSET_TOPIC_IDS_SINCE,
+  type TxnOffsetCommitRequest,
+} from '../../groups/txn-offset-commit.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { AclOperation, AclResource } from '../../security/rights.ts'
+import type { ApiHandler } from '../dispatcher.ts'
+import type { RequestContext } from '../handler.ts'
+import type { Services } from '../services.ts'
+import { forAllowed } from './allowed.ts'
+import { groupRequestContext } from './group-apis.ts'
+
+/** Java clients that send older versions take COORDINATOR_LOAD_IN_PROGRESS for fatal (KAFKA-7296). */
+const LOAD_IN_PROGRESS_SINCE = 2
+
+const { read, write } = AclOperation
+
+export class TxnOffsetCommitHandler implements ApiHandler<
+  TxnOffsetCommitRequest,
+  OffsetCommitResponse
+> {
+  readonly notes =
+    'Leader epochs are stored as for OffsetCommit. A pending offset stops being unstable as soon as a later commit of its ' +
+    'partition has replaced it.'
+  readonly #services: Services
+  readonly #port: OffsetsTransactionPort
+
+  constructor(services: Services) {
+    this.#services = services
+    this.#port = {
+      appenderOf: (index) => services.partitions.get(OFFSETS_TOPIC, index)?.transactions,
+      join: (join) => services.transactions.join({ ...join, topic: OFFSETS_TOPIC }),
+    }
+  }
+
+  async handle(
+    context: RequestContext,
+    request: TxnOffsetCommitRequest,
+  ): Promise<OffsetCommitResponse> {
+    const { authorizer, controller } = this.#services
+    if (!authorizer.allows(context, write, AclResource.transactionalId, request.transactionalId)) {
+      return refusedCommit(request, ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+    }
+    if (!authorizer.allows(context, read, AclResource.group, request.groupId)) {
+      return refusedCommit(request, ErrorCode.GROUP_AUTHORIZATION_FAILED)
+    }
+    const mayCommit = (name: string): boolean =>
+      authorizer.allows(context, read, AclResource.topic, name)
+    const byId = context.version >= TXN_OFFSET_TOPIC_IDS_SINCE
+    let hasUnknownIds = false
+    const topics = await forAllowed(request.topics, {
+      refusalOf: (topic) => {
+        const name = byId ? controller.image.topicsById.get(topic.topicId)?.name : topic.name
+        hasUnknownIds ||= name === undefined
+        if (name === undefined || mayCommit(name)) return undefined
+        return refusedCommit({ topics: [topic] }, ErrorCode.TOPIC_AUTHORIZATION_FAILED).topics[0]
+      },
+      // The coordinator checks a topic that this node has yet to hear of.
+      act: (allowed) =>
+        this.#commit(context, { ...request, topics: allowed }, hasUnknownIds ? { mayCommit } : {}),
+    })
+    return { topics }
+  }
+
+  failed(request: TxnOffsetCommitRequest, errorCode: ErrorCode): OffsetCommitResponse {
+    return refusedCommit(request, errorCode)
+  }
+
+  async #commit(
+    context: RequestContext,
+    request: TxnOffsetCommitRequest,
+    access: { readonly mayCommit?: (topic: string) => boolean },
+  ): Promise<OffsetCommitResponse['topics']> {
+    const { shard, errorCode } = this.#services.groups.route(request.groupId)
+    const as = { ...groupRequestContext(context), ...access }
+    const { topics } =
+      shard === undefined
+        ? refusedCommit(request, errorCode)
+        : await commitTransactionalOffsets(shard, request, as, this.#port)
+    if (context.version >= LOAD_IN_PROGRESS_SINCE) return topics
+    return topics.map((topic) => ({
+      ...topic,
+      partitions: topic.partitions.map((partition) =>
+        partition.errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
+          ? { ...partition, errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE }
+          : partition,
+      ),
+    }))
+  }
+}

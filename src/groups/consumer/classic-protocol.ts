@@ -1,0 +1,57 @@
+// Translates between a consumer group's records and the subscriptions and assignments that classic consumers embed in JoinGroup and
+// SyncGroup. Those name topics, whereas the records have topic ids; a topic that does not exist is left out.
+
+import { ProtocolError } from '../../protocol/errors.ts'
+import {
+  decodeVersioned,
+  encodeVersioned,
+  type MessageFormat,
+  peekVersion,
+  type ValueOf,
+} from '../../protocol/message.ts'
+import {
+  consumerProtocolAssignment,
+  consumerProtocolSubscription,
+} from '../../protocol/persisted/consumer-protocol.ts'
+import type { GroupMetadataPort } from '../group-api.ts'
+import type { Assignment } from '../heartbeat/assignment.ts'
+
+export type ClassicSubscription = ValueOf<typeof consumerProtocolSubscription>
+
+/** Undefined if the bytes are malformed. */
+export function decodeEmbedded<Value, Input>(
+  format: MessageFormat<Value, Input>,
+  bytes: Uint8Array,
+): Value | undefined {
+  try {
+    return peekVersion(bytes) < 0
+      ? undefined
+      : decodeVersioned(format, bytes, { newerAs: 'last' }).value
+  } catch (error) {
+    if (error instanceof ProtocolError) return undefined
+    throw error
+  }
+}
+
+export function withTopicIds(
+  topics: ClassicSubscription['ownedPartitions'],
+  metadata: GroupMetadataPort,
+): Assignment {
+  return topics
+    .filter(({ topic }) => metadata.partitionCount(topic) !== undefined)
+    .map(({ topic, partitions }) => ({ topicId: metadata.topicId(topic), partitions }))
+}
+
+/** In the version of the member's subscription, which the member can read. */
+export function encodeClassicAssignment(
+  assignment: Assignment,
+  subscription: Uint8Array,
+  metadata: GroupMetadataPort,
+): Uint8Array {
+  const assignedPartitions = assignment.flatMap(({ topicId, partitions }) => {
+    const topic = metadata.topicName(topicId)
+    return topic === undefined ? [] : [{ topic, partitions }]
+  })
+  const version = Math.min(peekVersion(subscription), consumerProtocolSubscription.maxVersion)
+  return encodeVersioned(consumerProtocolAssignment, version, { assignedPartitions })
+}

@@ -1,0 +1,281 @@
+// A group of the consumer protocol (KIP-848): its records, the indexes that keep a heartbeat's cost independent of the group's size, and
+// who may commit its offsets. Members of the classic protocol can take part during a migration.
+//
+//   Empty → Assigning (the target is older than the group epoch) → Reconciling (members move to the target) → Stable
+
+import type { GroupConfigs } from '../../base/config/group-configs.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { CONSUMER_PROTOCOL_TYPE } from '../classic/classic-group.ts'
+import type { CommittedEntry } from '../committed-offsets.ts'
+import type { ClassicProtocol, CommitClaim } from '../group.ts'
+import type { GroupBatch } from '../group-batch.ts'
+import type { GroupHost } from '../group-host.ts'
+import type { OffsetRecord } from '../group-records.ts'
+import { countIn, type GroupKind, HeartbeatGroup } from '../heartbeat/heartbeat-group.ts'
+import type { MemberTimers } from '../heartbeat/member-timers.ts'
+import { partitionKey } from '../in-flight-offsets.ts'
+import { ClassicMembers } from './classic-members.ts'
+import { canDowngrade, downgrade } from './downgrade.ts'
+import { HeartbeatPacing } from './pacing.ts'
+import { PatternSubscriptions } from './pattern-subscriptions.ts'
+import { ownedPartitionsOf } from './reconcile.ts'
+import {
+  CONSUMER_RECORDS,
+  type ConsumerMember,
+  type CurrentAssignment,
+  NO_ASSIGNMENT,
+  ReconciliationState,
+} from './records.ts'
+
+/** The version of OffsetCommit from which its generation may be a member epoch. */
+const MEMBER_EPOCH_SINCE = 9
+
+export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignment> {
+  readonly type = 'consumer'
+  readonly protocolType = CONSUMER_PROTOCOL_TYPE
+  readonly classicProtocol: ClassicProtocol = new ClassicMembers(this)
+  readonly pacing: HeartbeatPacing
+  readonly patterns: PatternSubscriptions
+  /** For a revocation; for a classic member, for its JoinGroup or SyncGroup. */
+  readonly rebalanceTimers: MemberTimers
+  /** Members that an earlier coordinator may have given a higher epoch than it wrote (decision 0039), until their first heartbeat. */
+  readonly inheritedMembers = new Set<string>()
+  /** Member ids by topic id and partition. */
+  readonly #owners = new Map<string, Map<number, string>>()
+  /** Member ids by instance id. */
+  readonly #staticMembers = new Map<string, string>()
+  /** The number of members that choose each assignor, that support each classic protocol, and that are stable at each epoch. */
+  readonly #assignorVotes = new Map<string, number>()
+  readonly #classicProtocols = new Map<string, number>()
+  readonly #stableMembers = new Map<number, number>()
+  #classicMemberCount = 0
+  readonly #subscriptionKeys = new WeakMap<ConsumerMember, string>()
+
+  constructor(host: GroupHost, groupId: string) {
+    super(host, groupId, CONSUMER_RECORDS)
+    this.pacing = new HeartbeatPacing(host.env.clock)
+    this.patterns = new PatternSubscriptions(this)
+    this.rebalanceTimers = this.memberTimers('its rebalance timed out')
+    this.table.watch(CONSUMER_RECORDS.member, (memberId, before, after) => {
+      if (before !== undefined) this.#indexMember(memberId, before, -1)
+      if (after !== undefined) this.#indexMember(memberId, after, 1)
+    })
+    this.table.watch(CONSUMER_RECORDS.current, (memberId, before, after) => {
+      if (before !== undefined) this.#indexAssignment(memberId, before, -1)
+      if (after !== undefined) this.#indexAssignment(memberId, after, 1)
+    })
+    this.table.watch(CONSUMER_RECORDS.pattern, (_, before, after) =>
+      this.countSubscription(before?.topics, after?.topics),
+    )
+  }
+
+  get state(): 'Empty' | 'Assigning' | 'Reconciling' | 'Stable' {
+    if (this.isEmpty) return 'Empty'
+    if (this.epoch > this.assignmentEpoch) return 'Assigning'
+    const stable = this.#stableMembers.get(this.assignmentEpoch)
+    return stable === this.memberCount ? 'Stable' : 'Reconciling'
+  }
+
+  get isExpirable(): boolean {
+    return this.isEmpty
+  }
+
+  get configs(): GroupConfigs {
+    return this.host.metadata.groupConfigs(this.groupId)
+  }
+
+  /** The one that most members choose; among equals, the first in `group.consumer.assignors`. */
+  get assignorName(): string {
+    const votes = (name: string): number => this.#assignorVotes.get(name) ?? 0
+    const names = this.host.configs()['group.consumer.assignors']
+    return names.reduce((best, name) => (votes(name) > votes(best) ? name : best))
+  }
+
+  get classicMemberCount(): number {
+    return this.#classicMemberCount
+  }
+
+  /** Whether every classic member supports the protocol. */
+  isCommonProtocol(name: string): boolean {
+    return (this.#classicProtocols.get(name) ?? 0) === this.#classicMemberCount
+  }
+
+  staticMember(instanceId: string | null): string | undefined {
+    return instanceId === null ? undefined : this.#staticMembers.get(instanceId)
+  }
+
+  /** Of a request that names a member: 0, or why it is not one (KIP-345). */
+  checkMember(memberId: string, instanceId: string | null): ErrorCode {
+    const known = instanceId === null ? memberId : this.staticMember(instanceId)
+    if (known === undefined || !this.members.has(known)) return ErrorCode.UNKNOWN_MEMBER_ID
+    return known === memberId ? ErrorCode.NONE : ErrorCode.FENCED_INSTANCE_ID
+  }
+
+  /** Whether a member, or a static member's successor, finds no room. */
+  isFullFor(memberId: string, instanceId: string | null): boolean {
+    if (this.members.has(memberId) || this.staticMember(instanceId) !== undefined) return false
+    return this.memberCount >= this.host.configs()['group.consumer.max.size']
+  }
+
+  override current(memberId: string): CurrentAssignment {
+    return super.current(memberId) ?? NO_ASSIGNMENT
+  }
+
+  ownerOf(topicId: string, partition: number): string | undefined {
+    return this.#owners.get(topicId)?.get(partition)
+  }
+
+  /** The owners of those partitions of the member's target that it can't have yet. */
+  *awaitedOwners(memberId: string): Generator<string, void, void> {
+    for (const { topicId, partitions } of this.target(memberId)) {
+      for (const partition of partitions) {
+        const owner = this.ownerOf(topicId, partition)
+        if (owner !== undefined && owner !== memberId) yield owner
+      }
+    }
+  }
+
+  /** By name and by pattern; a topic may occur twice. */
+  topicsOf({ subscribedTopicNames, subscribedTopicRegex }: ConsumerMember): readonly string[] {
+    const matched = this.table.get(CONSUMER_RECORDS.pattern, subscribedTopicRegex ?? '')?.topics
+    return matched === undefined ? subscribedTopicNames : [...subscribedTopicNames, ...matched]
+  }
+
+  /** Equal for equal subscriptions. */
+  subscriptionKey(member: ConsumerMember): string {
+    const key =
+      this.#subscriptionKeys.get(member) ??
+      JSON.stringify([member.subscribedTopicRegex ?? '', member.subscribedTopicNames])
+    this.#subscriptionKeys.set(member, key)
+    return key
+  }
+
+  /** Whether an earlier coordinator may have raised the member's epoch to this one without writing it. */
+  isUnwrittenEpoch(memberId: string, epoch: number): boolean {
+    const isInherited = this.inheritedMembers.has(memberId)
+    return (
+      isInherited && epoch > this.current(memberId).memberEpoch && epoch <= this.assignmentEpoch
+    )
+  }
+
+  checkCommit(claim: CommitClaim, offsets: readonly OffsetRecord[]): ErrorCode {
+    const { memberId, groupInstanceId, generationIdOrMemberEpoch: epoch, isTransactional } = claim
+    if (epoch < 0 && this.isEmpty) return ErrorCode.NONE
+    const isAnonymous = epoch === -1 && memberId === '' && groupInstanceId === null
+    if (isTransactional && isAnonymous) return ErrorCode.NONE
+    const member = this.members.get(memberId)
+    if (member === undefined) return ErrorCode.UNKNOWN_MEMBER_ID
+    const isClassic = member.classicMemberMetadata !== null
+    if (!isTransactional && !isClassic && claim.apiVersion < MEMBER_EPOCH_SINCE) {
+      return ErrorCode.UNSUPPORTED_VERSION
+    }
+    const current = this.current(memberId)
+    if (epoch === current.memberEpoch) return ErrorCode.NONE
+    const stale = staleEpochError(member)
+    if (epoch > current.memberEpoch && !this.isUnwrittenEpoch(memberId, epoch)) return stale
+    // KIP-1251: a commit may race with a heartbeat. An older epoch will do if the member has owned the partition ever since.
+    const owned = new Set(
+      ownedPartitionsOf(current)
+        .filter((one) => one.epoch <= epoch)
+        .map(({ topicId, partition }) => partitionKey(topicId, partition)),
+    )
+    const ownsAll = offsets.every(({ entry, partition }) =>
+      owned.has(partitionKey(entry?.topicId ?? '', partition)),
+    )
+    return ownsAll ? ErrorCode.NONE : stale
+  }
+
+  checkFetch(memberId: string | null, epoch: number): ErrorCode {
+    if (epoch < 0 && (memberId === null || memberId === '')) return ErrorCode.NONE
+    const member = memberId === null ? undefined : this.members.get(memberId)
+    if (memberId === null || member === undefined) return ErrorCode.UNKNOWN_MEMBER_ID
+    const isCurrent =
+      epoch === this.current(memberId).memberEpoch || this.isUnwrittenEpoch(memberId, epoch)
+    return isCurrent ? ErrorCode.NONE : staleEpochError(member)
+  }
+
+  checkOffsetDelete(): ErrorCode {
+    return ErrorCode.NONE
+  }
+
+  /**
+   * Not before the last target assignment, which is when the group became empty or dropped the topic, or later. Counting from the commit
+   * alone would expire the offset of an idle partition during a short restart.
+   */
+  unusedSinceMs({ topic, entry }: CommittedEntry): number | undefined {
+    const isChanging = this.state === 'Assigning' || this.patterns.hasUnresolved
+    if (isChanging || this.isSubscribedTo(topic)) return undefined
+    const assignedMs = this.table.get(CONSUMER_RECORDS.targetEpoch)?.assignmentTimestamp ?? 0
+    return Math.max(entry.commitTimestampMs, assignedMs)
+  }
+
+  /** A new coordinator restarts the revocation timers as well as the sessions. */
+  override start(): void {
+    super.start()
+    for (const [memberId, member] of this.members) {
+      const { state, memberEpoch } = this.current(memberId)
+      if (member.classicMemberMetadata !== null || memberEpoch <= 0) continue
+      if (state === ReconciliationState.STABLE) this.inheritedMembers.add(memberId)
+      if (state !== ReconciliationState.UNREVOKED_PARTITIONS) continue
+      this.rebalanceTimers.set(memberId, member.rebalanceTimeoutMs)
+    }
+  }
+
+  override deleteMember(batch: GroupBatch, memberId: string): void {
+    super.deleteMember(batch, memberId)
+    batch.onAppended(() => {
+      this.pacing.forget(memberId)
+      this.inheritedMembers.delete(memberId)
+    })
+  }
+
+  /** When the last member of the consumer protocol goes, the classic members get a classic group again. */
+  override removeMembers(batch: GroupBatch, memberIds: Iterable<string>): void {
+    for (const memberId of memberIds) this.deleteMember(batch, memberId)
+    this.patterns.deleteUnused(batch)
+    super.removeMembers(batch, [])
+    if (canDowngrade(this)) downgrade(this, batch)
+  }
+
+  protected sessionTimeoutMs(memberId: string): number {
+    const classic = this.members.get(memberId)?.classicMemberMetadata
+    return classic?.sessionTimeoutMs ?? this.configs['consumer.session.timeout.ms']
+  }
+
+  #indexMember(memberId: string, member: ConsumerMember, by: 1 | -1): void {
+    const { instanceId, serverAssignor, classicMemberMetadata: classic } = member
+    if (instanceId !== null && by > 0) this.#staticMembers.set(instanceId, memberId)
+    else if (instanceId !== null) this.#staticMembers.delete(instanceId)
+    if (serverAssignor !== null) countIn(this.#assignorVotes, serverAssignor, by)
+    if (classic === null) return
+    this.#classicMemberCount += by
+    for (const name of new Set(classic.supportedProtocols.map((protocol) => protocol.name))) {
+      countIn(this.#classicProtocols, name, by)
+    }
+  }
+
+  #indexAssignment(memberId: string, current: CurrentAssignment, by: 1 | -1): void {
+    const { state, memberEpoch, assignedPartitions, partitionsPendingRevocation } = current
+    if (state === ReconciliationState.STABLE) countIn(this.#stableMembers, memberEpoch, by)
+    for (const { topicId, partitions } of [...assignedPartitions, ...partitionsPendingRevocation]) {
+      const owners = this.#owners.get(topicId) ?? new Map<number, string>()
+      for (const partition of partitions) {
+        if (by > 0) owners.set(partition, memberId)
+        else if (owners.get(partition) === memberId) owners.delete(partition)
+      }
+      if (owners.size === 0) this.#owners.delete(topicId)
+      else this.#owners.set(topicId, owners)
+    }
+  }
+}
+
+function staleEpochError({ classicMemberMetadata }: ConsumerMember): ErrorCode {
+  return classicMemberMetadata === null
+    ? ErrorCode.STALE_MEMBER_EPOCH
+    : ErrorCode.ILLEGAL_GENERATION
+}
+
+export const CONSUMER_GROUP_KIND: GroupKind = {
+  recordTypes: Object.values(CONSUMER_RECORDS),
+  create: (host, groupId) => new ConsumerGroup(host, groupId),
+}

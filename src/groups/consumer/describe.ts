@@ -1,0 +1,62 @@
+// Consumer groups as ConsumerGroupDescribe shows them.
+
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { ResponseInputOf } from '../../protocol/message.ts'
+import type { consumerGroupDescribe } from '../../protocol/messages/consumer-group-describe.ts'
+import { GroupError } from '../group-batch.ts'
+import type { GroupHost } from '../group-host.ts'
+import type { Assignment } from '../heartbeat/assignment.ts'
+import { ConsumerGroup } from './consumer-group.ts'
+
+export type ConsumerGroupDescription = ResponseInputOf<
+  typeof consumerGroupDescribe
+>['groups'][number]
+
+/** KIP-1099. */
+const MEMBER_TYPE = { classic: 0, consumer: 1 }
+
+/** GROUP_ID_NOT_FOUND for a group of another type, on which admin clients try DescribeGroups. */
+export async function describeConsumerGroup(
+  host: GroupHost,
+  groupId: string,
+): Promise<ConsumerGroupDescription> {
+  const result = await host.read(groupId, (group) => {
+    if (group instanceof ConsumerGroup) return descriptionOf(group)
+    const message = group === undefined ? 'Group not found.' : 'The group is not a consumer group.'
+    return new GroupError(ErrorCode.GROUP_ID_NOT_FOUND, message)
+  })
+  return result instanceof GroupError ? undescribedConsumerGroup(groupId, result) : result
+}
+
+export function undescribedConsumerGroup(
+  groupId: string,
+  { errorCode, errorMessage }: GroupError,
+): ConsumerGroupDescription {
+  const empty = { groupState: '', groupEpoch: 0, assignmentEpoch: 0, assignorName: '', members: [] }
+  return { errorCode, errorMessage, groupId, ...empty }
+}
+
+function descriptionOf(group: ConsumerGroup): ConsumerGroupDescription {
+  const named = (assignment: Assignment) => ({
+    topicPartitions: assignment.flatMap(({ topicId, partitions }) => {
+      const topicName = group.host.metadata.topicName(topicId)
+      return topicName === undefined ? [] : [{ topicId, topicName, partitions }]
+    }),
+  })
+  return {
+    errorCode: ErrorCode.NONE,
+    groupId: group.groupId,
+    groupState: group.state,
+    groupEpoch: group.epoch,
+    assignmentEpoch: group.assignmentEpoch,
+    assignorName: group.assignorName,
+    members: Array.from(group.members, ([memberId, member]) => ({
+      ...member,
+      memberId,
+      memberEpoch: group.current(memberId).memberEpoch,
+      assignment: named(group.current(memberId).assignedPartitions),
+      targetAssignment: named(group.target(memberId)),
+      memberType: MEMBER_TYPE[member.classicMemberMetadata === null ? 'consumer' : 'classic'],
+    })),
+  }
+}

@@ -1,0 +1,261 @@
+// ConsumerGroupHeartbeat: a member joins, reports what it owns, learns what it should own, or leaves. A heartbeat that changes nothing
+// writes nothing, and its cost does not depend on the size of the group.
+
+import { Level } from '../../base/format-level.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { ResponseInputOf } from '../../protocol/message.ts'
+import type { consumerGroupHeartbeat } from '../../protocol/messages/consumer-group-heartbeat.ts'
+import { checkLevel } from '../feature-level.ts'
+import type { GroupRequestContext } from '../group-api.ts'
+import { type GroupBatch, GroupError } from '../group-batch.ts'
+import type { GroupHost } from '../group-host.ts'
+import { isSubset } from '../heartbeat/assignment.ts'
+import { ConsumerGroup } from './consumer-group.ts'
+import { checkHeartbeatRequest, type ConsumerHeartbeatRequest } from './heartbeat-request.ts'
+import { reconcileMember, replaceStaticMember, updateMember } from './members.ts'
+import { SETTLING_INTERVAL_MS, WAITING_INTERVAL_MS } from './pacing.ts'
+import type { PatternAccess } from './pattern-subscriptions.ts'
+import { epochedPartitionsOf, groupedByTopic } from './reconcile.ts'
+import {
+  CONSUMER_RECORDS,
+  type ConsumerMember,
+  JOIN_EPOCH,
+  LEAVE_EPOCH,
+  NEW_MEMBER,
+  ReconciliationState,
+  sortedTopicNames,
+  STATIC_LEAVE_EPOCH,
+} from './records.ts'
+import { updateTarget } from './target.ts'
+import { consumerGroupToJoin } from './upgrade.ts'
+
+export type ConsumerHeartbeatResponse = ResponseInputOf<typeof consumerGroupHeartbeat>
+export type ConsumerHeartbeatContext = GroupRequestContext & PatternAccess
+
+const { UNREVOKED_PARTITIONS, UNRELEASED_PARTITIONS } = ReconciliationState
+/** For so long after it joined or resubscribed, a member without partitions counts as new. */
+const NEWCOMER_MS = 2_000
+/** In a larger group, some member's regular heartbeat comes soon enough to compute a target that is due. */
+const SMALL_GROUP_MEMBERS = 20
+
+export async function consumerHeartbeat(
+  host: GroupHost,
+  request: ConsumerHeartbeatRequest,
+  context: ConsumerHeartbeatContext,
+): Promise<ConsumerHeartbeatResponse> {
+  const result =
+    checkHeartbeatRequest(request, context.apiVersion, host.configs()) ??
+    (await checkLevel(host.metadata, Level.CONSUMER_GROUPS, 'The consumer protocol')) ??
+    (await checkPattern(host, request, context)) ??
+    (await host.write(request.groupId, (batch) => decide(host, batch, request, context)))
+  if (!(result instanceof GroupError)) return result
+  return { errorCode: result.errorCode, errorMessage: result.errorMessage }
+}
+
+async function checkPattern(
+  host: GroupHost,
+  { groupId, subscribedTopicRegex: pattern }: ConsumerHeartbeatRequest,
+  { matcher }: PatternAccess,
+): Promise<GroupError | undefined> {
+  if (pattern === null || pattern === '') return undefined
+  const group = host.groups.get(groupId)
+  if (group instanceof ConsumerGroup && group.patterns.has(pattern)) return undefined
+  const problem = await matcher.problemOf(pattern)
+  if (problem === undefined) return undefined
+  return new GroupError(ErrorCode.INVALID_REGULAR_EXPRESSION, problem)
+}
+
+function decide(
+  host: GroupHost,
+  batch: GroupBatch,
+  request: ConsumerHeartbeatRequest,
+  context: ConsumerHeartbeatContext,
+): ConsumerHeartbeatResponse | GroupError {
+  const { groupId, memberId, instanceId, memberEpoch } = request
+  if (memberEpoch === JOIN_EPOCH) {
+    const group = consumerGroupToJoin(host, batch, groupId)
+    if (group instanceof GroupError) return group
+    const id = memberId || Buffer.from(host.env.random.bytes(16)).toString('base64url')
+    const join = { ...request, memberId: id }
+    return admit(group, batch, join) ?? advance(group, batch, join, context)
+  }
+  const { group } = batch
+  // The member was fenced while the group was converted back; this error makes it rejoin, whereas GROUP_ID_NOT_FOUND is fatal.
+  if (group?.type === 'classic' && memberEpoch > JOIN_EPOCH) return memberError()
+  if (!(group instanceof ConsumerGroup)) {
+    return new GroupError(ErrorCode.GROUP_ID_NOT_FOUND, 'There is no consumer group with this id.')
+  }
+  const unknown = group.checkMember(memberId, instanceId)
+  if (unknown !== ErrorCode.NONE) return memberError(unknown)
+  if (memberEpoch < JOIN_EPOCH) return leave(group, batch, request)
+  return checkEpoch(group, batch, request) ?? advance(group, batch, request, context)
+}
+
+function memberError(errorCode: ErrorCode = ErrorCode.UNKNOWN_MEMBER_ID): GroupError {
+  const message =
+    errorCode === ErrorCode.FENCED_INSTANCE_ID
+      ? 'Another member has taken over this instance id.'
+      : 'The group has no such member. The member must give up its partitions and rejoin.'
+  return new GroupError(errorCode, message)
+}
+
+function admit(
+  group: ConsumerGroup,
+  batch: GroupBatch,
+  { memberId, instanceId }: ConsumerHeartbeatRequest,
+): GroupError | undefined {
+  if (group.isFullFor(memberId, instanceId)) {
+    const message = `The group is full, with ${group.memberCount} members (group.consumer.max.size).`
+    return new GroupError(ErrorCode.GROUP_MAX_SIZE_REACHED, message)
+  }
+  const oldId = group.staticMember(instanceId)
+  // The same id: the member rejoins, or repeats a join whose response was lost.
+  if (oldId === undefined || oldId === memberId) return undefined
+  // A classic static member never says that it leaves.
+  const isClassic = group.members.get(oldId)?.classicMemberMetadata !== null
+  if (!isClassic && group.current(oldId).memberEpoch !== STATIC_LEAVE_EPOCH) {
+    const message = 'Another member has this instance id, until it leaves or its session times out.'
+    return new GroupError(ErrorCode.UNRELEASED_INSTANCE_ID, message)
+  }
+  replaceStaticMember(group, batch, { oldId, newId: memberId })
+  return undefined
+}
+
+function checkEpoch(
+  group: ConsumerGroup,
+  batch: GroupBatch,
+  { memberId, memberEpoch, topicPartitions: owned }: ConsumerHeartbeatRequest,
+): GroupError | undefined {
+  const current = group.current(memberId)
+  if (memberEpoch === current.memberEpoch) return undefined
+  if (group.isUnwrittenEpoch(memberId, memberEpoch)) {
+    const epochs = { memberEpoch, previousMemberEpoch: current.memberEpoch }
+    batch.putInMemory(group.table, CONSUMER_RECORDS.current, memberId, { ...current, ...epochs })
+    return undefined
+  }
+  const missedResponse =
+    memberEpoch < current.memberEpoch &&
+    memberEpoch === current.previousMemberEpoch &&
+    owned !== null &&
+    isSubset(owned, [...current.assignedPartitions, ...current.partitionsPendingRevocation])
+  if (missedResponse) return undefined
+  const message = `The member's epoch is ${current.memberEpoch}, not ${memberEpoch}. The member must give up its partitions and rejoin.`
+  return new GroupError(ErrorCode.FENCED_MEMBER_EPOCH, message)
+}
+
+function leave(
+  group: ConsumerGroup,
+  batch: GroupBatch,
+  { memberId, memberEpoch }: ConsumerHeartbeatRequest,
+): ConsumerHeartbeatResponse {
+  if (memberEpoch === LEAVE_EPOCH) {
+    group.removeMembers(batch, [memberId])
+  } else {
+    const current = group.current(memberId)
+    // Its successor has owned them for as long as it exists, whatever epoch it starts with.
+    const kept = epochedPartitionsOf(current.assignedPartitions, 0).map((one) => ({
+      ...one,
+      epoch: 0,
+    }))
+    batch.put(group.table, CONSUMER_RECORDS.current, memberId, {
+      ...current,
+      memberEpoch,
+      assignedPartitions: groupedByTopic(kept),
+      partitionsPendingRevocation: [],
+    })
+    batch.onAppended(() => {
+      group.rebalanceTimers.cancel(memberId)
+      group.inheritedMembers.delete(memberId)
+      group.pacing.forget(memberId)
+    })
+  }
+  return { errorCode: ErrorCode.NONE, memberId, memberEpoch }
+}
+
+function advance(
+  group: ConsumerGroup,
+  batch: GroupBatch,
+  request: ConsumerHeartbeatRequest,
+  context: ConsumerHeartbeatContext,
+): ConsumerHeartbeatResponse {
+  const { memberId, memberEpoch: knownEpoch, topicPartitions: owned } = request
+  const member = updatedMember(group.members.get(memberId) ?? NEW_MEMBER, request, context)
+  const isResubscribed = updateMember(group, batch, memberId, member)
+  const isRecent = isResubscribed || group.pacing.sinceChangeMs(memberId) < NEWCOMER_MS
+  const forNewcomer = isRecent && group.target(memberId).length === 0
+  const targetInMs = updateTarget(group, batch, { forNewcomer })
+  const before = group.current(memberId)
+  const isChanged = reconcileMember(group, batch, { memberId, knownEpoch, owned, isResubscribed })
+  const { memberEpoch, state, assignedPartitions } = group.current(memberId)
+  const isFresh = isChanged || isResubscribed
+  const awaitsTarget = forNewcomer || group.memberCount <= SMALL_GROUP_MEMBERS
+  const heartbeatIntervalMs = Math.ceil(
+    Math.min(
+      intervalMsOf(group, memberId, isFresh ? 0 : group.pacing.sinceChangeMs(memberId)),
+      awaitsTarget ? (targetInMs ?? Infinity) : Infinity,
+    ),
+  )
+  batch.onAppended(() => {
+    group.touch(memberId)
+    group.inheritedMembers.delete(memberId)
+    if (isFresh) group.pacing.changed(memberId)
+    group.pacing.expect(memberId, heartbeatIntervalMs)
+    if (state !== UNREVOKED_PARTITIONS) group.rebalanceTimers.cancel(memberId)
+    else if (isChanged || before.state !== state || !group.rebalanceTimers.has(memberId)) {
+      group.rebalanceTimers.set(memberId, member.rebalanceTimeoutMs)
+    }
+    group.patterns.refresh(member.subscribedTopicRegex, context)
+  })
+  // After an error or a timeout a client sends all fields again, and may have missed its assignment.
+  const isFull = request.rebalanceTimeoutMs !== -1 && owned !== null
+  const assignment = isChanged || isFull || knownEpoch !== before.memberEpoch
+  return {
+    ...{ errorCode: ErrorCode.NONE, memberId, memberEpoch, heartbeatIntervalMs },
+    assignment: assignment ? { topicPartitions: assignedPartitions } : null,
+  }
+}
+
+/** A null field of the request leaves the member's as it is. */
+function updatedMember(
+  member: ConsumerMember,
+  request: ConsumerHeartbeatRequest,
+  { clientId, clientHost }: GroupRequestContext,
+): ConsumerMember {
+  const { subscribedTopicNames: names, rebalanceTimeoutMs } = request
+  return {
+    clientId,
+    clientHost,
+    instanceId: request.instanceId ?? member.instanceId,
+    rackId: request.rackId ?? member.rackId,
+    subscribedTopicNames: names === null ? member.subscribedTopicNames : sortedTopicNames(names),
+    subscribedTopicRegex: request.subscribedTopicRegex ?? member.subscribedTopicRegex,
+    rebalanceTimeoutMs: rebalanceTimeoutMs === -1 ? member.rebalanceTimeoutMs : rebalanceTimeoutMs,
+    serverAssignor: request.serverAssignor ?? member.serverAssignor,
+    classicMemberMetadata: null,
+  }
+}
+
+/** See `pacing.ts`. */
+function intervalMsOf(group: ConsumerGroup, memberId: string, sinceChangeMs: number): number {
+  const pattern = group.members.get(memberId)?.subscribedTopicRegex ?? null
+  const firstMs = group.patterns.isUnresolved(pattern) ? WAITING_INTERVAL_MS : SETTLING_INTERVAL_MS
+  let intervalMs = Math.max(firstMs, sinceChangeMs)
+  if (group.current(memberId).state === UNRELEASED_PARTITIONS) {
+    let releaseInMs = Infinity
+    for (const owner of group.awaitedOwners(memberId)) {
+      releaseInMs = Math.min(releaseInMs, expectedReleaseMs(group, owner) ?? intervalMs)
+    }
+    intervalMs = WAITING_INTERVAL_MS + releaseInMs
+  }
+  return Math.min(intervalMs, group.configs['consumer.heartbeat.interval.ms'])
+}
+
+/** An owner releases a partition soon after the heartbeat that tells it to. The later it is, the longer it will probably take. */
+function expectedReleaseMs(group: ConsumerGroup, owner: string): number | undefined {
+  const dueInMs = group.pacing.dueInMs(owner)
+  if (dueInMs === undefined) return undefined
+  if (group.current(owner).state === UNREVOKED_PARTITIONS) {
+    return group.pacing.sinceChangeMs(owner) / 2
+  }
+  return dueInMs >= 0 ? dueInMs : -dueInMs / 2
+}

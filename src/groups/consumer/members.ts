@@ -1,0 +1,123 @@
+// The steps that a member's request takes through its consumer group, whichever protocol the member speaks: its record is updated, and its
+// assignment is reconciled with the target.
+
+import type { GroupBatch } from '../group-batch.ts'
+import { type Assignment, isSameAssignment } from '../heartbeat/assignment.ts'
+import type { ConsumerGroup } from './consumer-group.ts'
+import { reconcile } from './reconcile.ts'
+import {
+  CONSUMER_RECORDS,
+  type ConsumerMember,
+  JOIN_EPOCH,
+  ReconciliationState,
+} from './records.ts'
+
+/** A static member is back: it takes over its predecessor's partitions, without a rebalance (KIP-345). */
+export function replaceStaticMember(
+  group: ConsumerGroup,
+  batch: GroupBatch,
+  { oldId, newId }: { readonly oldId: string; readonly newId: string },
+): void {
+  const member = group.members.get(oldId)!
+  const topicPartitions = group.target(oldId)
+  const epochs = { memberEpoch: JOIN_EPOCH, previousMemberEpoch: JOIN_EPOCH }
+  const current = { ...group.current(oldId), ...epochs }
+  group.deleteMember(batch, oldId)
+  // The new id may be another member's, whose target then needs a new home.
+  if (group.members.has(newId)) group.bumpEpoch(batch)
+  batch.put(group.table, CONSUMER_RECORDS.member, newId, member)
+  batch.put(group.table, CONSUMER_RECORDS.target, newId, { topicPartitions })
+  batch.put(group.table, CONSUMER_RECORDS.current, newId, current)
+}
+
+/** Adds or updates the member, and raises the group epoch if the target depends on the change. True if its subscription changed. */
+export function updateMember(
+  group: ConsumerGroup,
+  batch: GroupBatch,
+  memberId: string,
+  member: ConsumerMember,
+): boolean {
+  const before = group.members.get(memberId)
+  if (before !== undefined && isSameMember(before, member)) return false
+  const { assignorName } = group
+  const isResubscribed = before === undefined || !isSameSubscription(before, member)
+  batch.put(group.table, CONSUMER_RECORDS.member, memberId, member)
+  if (isResubscribed) group.patterns.deleteUnused(batch)
+  if (isResubscribed || assignorName !== group.assignorName) group.bumpEpoch(batch)
+  return isResubscribed
+}
+
+export interface MemberReport {
+  readonly memberId: string
+  /** The epoch that the member knows. It stays valid until the next change, in case the response is lost. */
+  readonly knownEpoch: number
+  /** Null: the same as before. */
+  readonly owned: Assignment | null
+  readonly isResubscribed: boolean
+}
+
+/** True if the partitions that the member may read have changed. */
+export function reconcileMember(
+  group: ConsumerGroup,
+  batch: GroupBatch,
+  { memberId, knownEpoch, owned, isResubscribed }: MemberReport,
+): boolean {
+  const { STABLE } = ReconciliationState
+  const before = group.current(memberId)
+  const targetEpoch = group.assignmentEpoch
+  if (before.state === STABLE && before.memberEpoch === targetEpoch && !isResubscribed) return false
+  const member = group.members.get(memberId)!
+  const next = reconcile(before, {
+    ...{ target: group.target(memberId), targetEpoch, owned },
+    isSubscribed: subscriptionTest(group, member),
+    isOwnedByOther: (topicId, index) => (group.ownerOf(topicId, index) ?? memberId) !== memberId,
+  })
+  if (next === before) return false
+  const value = { ...next, previousMemberEpoch: knownEpoch }
+  const isChanged = !isSameAssignment(before.assignedPartitions, next.assignedPartitions)
+  const isOnlyEpoch = !isChanged && before.state === STABLE && next.state === STABLE
+  // Most members of a large group are untouched by a rebalance, and cost it no write (decision 0039).
+  if (isOnlyEpoch && before.memberEpoch > JOIN_EPOCH && member.classicMemberMetadata === null) {
+    batch.putInMemory(group.table, CONSUMER_RECORDS.current, memberId, value)
+  } else {
+    batch.put(group.table, CONSUMER_RECORDS.current, memberId, value)
+  }
+  return isChanged
+}
+
+/** A target that is up to date has only subscribed topics. */
+function subscriptionTest(
+  group: ConsumerGroup,
+  member: ConsumerMember,
+): (topicId: string) => boolean {
+  if (group.assignmentEpoch >= group.epoch) return () => true
+  const names = new Set(group.topicsOf(member))
+  return (topicId) => {
+    const name = group.host.metadata.topicName(topicId)
+    // This node may not know the topic yet; the partitions of a deleted one go with the next target.
+    return name === undefined || names.has(name)
+  }
+}
+
+function isSameSubscription(a: ConsumerMember, b: ConsumerMember): boolean {
+  const [names, others] = [a.subscribedTopicNames, b.subscribedTopicNames]
+  return (
+    (a.subscribedTopicRegex ?? '') === (b.subscribedTopicRegex ?? '') &&
+    (names === others ||
+      (names.length === others.length && names.every((name, i) => name === others[i])))
+  )
+}
+
+/** A classic member's protocols hold the partitions that it owns, so each of its joins counts as a change. */
+function isSameMember(a: ConsumerMember, b: ConsumerMember): boolean {
+  return (
+    a.instanceId === b.instanceId &&
+    a.rackId === b.rackId &&
+    a.clientId === b.clientId &&
+    a.clientHost === b.clientHost &&
+    a.rebalanceTimeoutMs === b.rebalanceTimeoutMs &&
+    a.serverAssignor === b.serverAssignor &&
+    a.classicMemberMetadata === b.classicMemberMetadata &&
+    isSameSubscription(a, b)
+  )
+}

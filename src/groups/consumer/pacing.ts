@@ -1,0 +1,57 @@
+// When each member of a consumer group sends its next heartbeat. A member learns of a change only from a heartbeat's response, so one that
+// waits for something, or whose assignment has just changed, is asked back sooner than the group's heartbeat interval. The interval
+// doubles with each heartbeat, so a change costs a handful of extra requests, and only of the members that it concerns.
+
+import type { Clock } from '../../env/env.ts'
+
+/** The first interval of a member that waits for partitions. */
+export const WAITING_INTERVAL_MS = 100
+/** The first interval after a member's assignment changed; more changes tend to follow, as in a rolling restart. */
+export const SETTLING_INTERVAL_MS = 500
+/** A heartbeat that is this late may never come. */
+const OVERDUE_MS = 1_000
+
+export class HeartbeatPacing {
+  readonly #clock: Clock
+  /** Both on the monotonic clock. */
+  readonly #changedAtMs = new Map<string, number>()
+  readonly #dueAtMs = new Map<string, number>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** The member joined, or its subscription or assignment changed. */
+  changed(memberId: string): void {
+    this.#changedAtMs.set(memberId, this.#clock.monotonicMs())
+  }
+
+  sinceChangeMs(memberId: string): number {
+    return this.#clock.monotonicMs() - (this.#changedAtMs.get(memberId) ?? -Infinity)
+  }
+
+  expect(memberId: string, intervalMs: number): void {
+    this.#dueAtMs.set(memberId, this.#clock.monotonicMs() + intervalMs)
+  }
+
+  /** Negative if the heartbeat is late; undefined if this coordinator has not heard from the member. */
+  dueInMs(memberId: string): number | undefined {
+    const dueAtMs = this.#dueAtMs.get(memberId)
+    return dueAtMs === undefined ? undefined : dueAtMs - this.#clock.monotonicMs()
+  }
+
+  /** Members that are overdue, or were never heard from, come last. */
+  byNextHeartbeat(memberIds: Iterable<string>): string[] {
+    const overdueAtMs = this.#clock.monotonicMs() - OVERDUE_MS
+    const members = Array.from(memberIds, (memberId) => {
+      const dueAtMs = this.#dueAtMs.get(memberId) ?? -Infinity
+      return { memberId, atMs: dueAtMs < overdueAtMs ? Number.MAX_VALUE : dueAtMs }
+    })
+    return members.toSorted((a, b) => a.atMs - b.atMs).map(({ memberId }) => memberId)
+  }
+
+  forget(memberId: string): void {
+    this.#changedAtMs.delete(memberId)
+    this.#dueAtMs.delete(memberId)
+  }
+}

@@ -1,0 +1,106 @@
+// The patterns that a consumer group's members subscribe to. A pattern is resolved in the background, with the ACLs of the member whose
+// heartbeat found it unresolved or outdated. The result is a record, so a new coordinator continues with the same topics.
+
+import type { GroupBatch } from '../group-batch.ts'
+import { countIn } from '../heartbeat/heartbeat-group.ts'
+import type { ConsumerGroup } from './consumer-group.ts'
+import type { PatternMatcher } from './pattern-matcher.ts'
+import { CONSUMER_RECORDS, sortedTopicNames } from './records.ts'
+
+/** What a heartbeat brings along for its member's pattern. */
+export interface PatternAccess {
+  readonly matcher: PatternMatcher
+  /** Whether the member's principal may describe the topic. */
+  readonly mayDescribe: (topic: string) => boolean
+}
+
+/** The least time between two resolutions of a pattern, however often topics and ACLs change. */
+const REFRESH_INTERVAL_MS = 1_000
+
+interface Resolution {
+  /** The `topicsVersion` that the record reflects; undefined if the resolution failed or is running. */
+  version: number | undefined
+  /** On the monotonic clock. */
+  notBeforeMs: number
+}
+
+export class PatternSubscriptions {
+  readonly #group: ConsumerGroup
+  readonly #subscribers = new Map<string, number>()
+  readonly #resolutions = new Map<string, Resolution>()
+  /** Patterns that have lost their last subscriber, perhaps only within a batch. */
+  readonly #abandoned = new Set<string>()
+
+  constructor(group: ConsumerGroup) {
+    this.#group = group
+    group.table.watch(CONSUMER_RECORDS.member, (_, before, after) => {
+      const [old, pattern] = [before?.subscribedTopicRegex, after?.subscribedTopicRegex]
+      if (pattern) countIn(this.#subscribers, pattern, 1)
+      if (old && countIn(this.#subscribers, old, -1) === 0) this.#abandoned.add(old)
+    })
+  }
+
+  has(pattern: string): boolean {
+    return this.#subscribers.has(pattern)
+  }
+
+  get hasUnresolved(): boolean {
+    return this.#subscribers.size > this.#group.table.all(CONSUMER_RECORDS.pattern).size
+  }
+
+  isUnresolved(pattern: string | null): boolean {
+    return pattern !== null && this.has(pattern) && this.#topicsOf(pattern) === undefined
+  }
+
+  /** Deletes the records of patterns that no member subscribes to any more. */
+  deleteUnused(batch: GroupBatch): void {
+    for (const pattern of this.#abandoned) {
+      if (this.has(pattern)) continue
+      batch.put(this.#group.table, CONSUMER_RECORDS.pattern, pattern, null)
+      this.#resolutions.delete(pattern)
+    }
+    this.#abandoned.clear()
+  }
+
+  /** Starts a resolution unless the last one is up to date. */
+  refresh(pattern: string | null, access: PatternAccess): void {
+    if (pattern === null || !this.has(pattern)) return
+    const { env, metadata, isMetadataCurrent } = this.#group.host
+    const last = this.#resolutions.get(pattern)
+    if (last?.version === metadata.topicsVersion()) return
+    if (env.clock.monotonicMs() < (last?.notBeforeMs ?? -Infinity)) return
+    // The record may be newer than this node's metadata.
+    if (!isMetadataCurrent && !this.isUnresolved(pattern)) return
+    const resolution: Resolution = { version: undefined, notBeforeMs: Infinity }
+    this.#resolutions.set(pattern, resolution)
+    void this.#resolve(pattern, resolution, access)
+      .catch((error: unknown) => {
+        const fields = { group: this.#group.groupId, error: String(error) }
+        env.log.error('a subscription pattern could not be resolved', fields)
+      })
+      .finally(() => (resolution.notBeforeMs = env.clock.monotonicMs() + REFRESH_INTERVAL_MS))
+  }
+
+  async #resolve(pattern: string, resolution: Resolution, access: PatternAccess): Promise<void> {
+    const group = this.#group
+    const { host } = group
+    const version = host.metadata.topicsVersion()
+    const names = (): Iterable<string> => host.metadata.topicNames()
+    const topics = sortedTopicNames(
+      await access.matcher.matching(pattern, names, access.mayDescribe),
+    )
+    await host.write(group.groupId, (batch) => {
+      if (batch.group !== group || this.#resolutions.get(pattern) !== resolution) return
+      batch.onAppended(() => (resolution.version = version))
+      const before = this.#topicsOf(pattern)
+      if (before?.length === topics.length && before.every((name, i) => name === topics[i])) return
+      const timestamp = host.env.clock.nowMs()
+      batch.put(group.table, CONSUMER_RECORDS.pattern, pattern, { topics, version, timestamp })
+      group.bumpEpoch(batch)
+    })
+  }
+
+  #topicsOf(pattern: string): readonly string[] | undefined {
+    return this.#group.table.get(CONSUMER_RECORDS.pattern, pattern)?.topics
+  }
+}

@@ -1,0 +1,112 @@
+// Moves one member towards its target assignment (KIP-848). A member first revokes what it must give up, and its epoch rises only when it
+// reports that. It then gets the partitions of its target as their owners release them.
+//
+// Invariant: a partition is assigned to, or pending revocation by, at most one member.
+
+import { type Assignment, isSameAssignment, lookupOf } from '../heartbeat/assignment.ts'
+import {
+  type CurrentAssignment,
+  type PartitionsWithEpochs,
+  ReconciliationState,
+} from './records.ts'
+
+const { STABLE, UNREVOKED_PARTITIONS, UNRELEASED_PARTITIONS } = ReconciliationState
+
+export interface Reconciliation {
+  readonly target: Assignment
+  readonly targetEpoch: number
+  /** What the member reports that it owns; null: the same as before. */
+  readonly owned: Assignment | null
+  /** The target may be older than the member's subscription. */
+  readonly isSubscribed: (topicId: string) => boolean
+  readonly isOwnedByOther: (topicId: string, partition: number) => boolean
+}
+
+export interface EpochedPartition {
+  readonly topicId: string
+  readonly partition: number
+  readonly epoch: number
+}
+
+/** Returns `current` itself if nothing changes. Leaves `previousMemberEpoch` to the caller. */
+export function reconcile(current: CurrentAssignment, input: Reconciliation): CurrentAssignment {
+  const next = nextAssignment(current, input)
+  const isSame =
+    next.memberEpoch === current.memberEpoch &&
+    next.state === current.state &&
+    isSameAssignment(next.assignedPartitions, current.assignedPartitions) &&
+    isSameAssignment(next.partitionsPendingRevocation, current.partitionsPendingRevocation)
+  return isSame ? current : next
+}
+
+function nextAssignment(current: CurrentAssignment, input: Reconciliation): CurrentAssignment {
+  const { targetEpoch, isSubscribed, isOwnedByOther } = input
+  const isOwned = input.owned === null ? () => true : lookupOf(input.owned)
+  const ownsAny = (partitions: readonly EpochedPartition[]): boolean =>
+    partitions.some(({ topicId, partition }) => isOwned(topicId, partition))
+  const assigned = epochedPartitionsOf(current.assignedPartitions, current.memberEpoch)
+  const revoking = epochedPartitionsOf(current.partitionsPendingRevocation, current.memberEpoch)
+  const target = input.target.filter(({ topicId }) => isSubscribed(topicId))
+  const isTarget = lookupOf(target)
+  // One revocation ends before the next begins, so that its timeout measures the member, and not the group's churn.
+  const isRevoking = ownsAny(revoking)
+  const keeps = ({ topicId, partition }: EpochedPartition): boolean =>
+    isRevoking ? isSubscribed(topicId) : isTarget(topicId, partition)
+  const kept = assigned.filter(keeps)
+  const revoked = [...(isRevoking ? revoking : []), ...assigned.filter((one) => !keeps(one))]
+  if (ownsAny(revoked)) {
+    return {
+      ...current,
+      state: UNREVOKED_PARTITIONS,
+      assignedPartitions: groupedByTopic(kept),
+      partitionsPendingRevocation: groupedByTopic(revoked),
+    }
+  }
+  const isAssigned = lookupOf(current.assignedPartitions)
+  let state: number = STABLE
+  for (const { topicId, partitions } of target) {
+    for (const partition of partitions) {
+      if (isAssigned(topicId, partition)) continue
+      if (isOwnedByOther(topicId, partition)) state = UNRELEASED_PARTITIONS
+      else kept.push({ topicId, partition, epoch: targetEpoch })
+    }
+  }
+  return {
+    ...current,
+    memberEpoch: targetEpoch,
+    state,
+    assignedPartitions: groupedByTopic(kept),
+    partitionsPendingRevocation: [],
+  }
+}
+
+/** Records from before KIP-1251 have no epochs: their partitions count as assigned at `memberEpoch`. */
+export function epochedPartitionsOf(
+  topics: PartitionsWithEpochs,
+  memberEpoch: number,
+): EpochedPartition[] {
+  return topics.flatMap(({ topicId, partitions, assignmentEpochs }) =>
+    partitions.map((partition, i) => ({
+      topicId,
+      partition,
+      epoch: assignmentEpochs?.[i] ?? Math.max(0, memberEpoch),
+    })),
+  )
+}
+
+export function groupedByTopic(partitions: readonly EpochedPartition[]): PartitionsWithEpochs {
+  return [...Map.groupBy(partitions, ({ topicId }) => topicId)].map(([topicId, ofTopic]) => {
+    const sorted = ofTopic.toSorted((a, b) => a.partition - b.partition)
+    return {
+      topicId,
+      partitions: sorted.map(({ partition }) => partition),
+      assignmentEpochs: sorted.map(({ epoch }) => epoch),
+    }
+  })
+}
+
+/** Everything that no other member may get. */
+export function ownedPartitionsOf(current: CurrentAssignment): EpochedPartition[] {
+  const { assignedPartitions, partitionsPendingRevocation, memberEpoch } = current
+  return epochedPartitionsOf([...assignedPartitions, ...partitionsPendingRevocation], memberEpoch)
+}

@@ -1,0 +1,78 @@
+// The record types of a consumer group, and the values that they hold.
+
+import type { ValueOf } from '../../protocol/message.ts'
+import * as formats from '../../protocol/persisted/consumer-group.ts'
+import { NO_PARTITIONS } from '../heartbeat/assignment.ts'
+import { recordType } from '../heartbeat/record-table.ts'
+
+export const CONSUMER_RECORDS = {
+  epoch: recordType(formats.consumerGroupMetadataKey, formats.consumerGroupMetadataValue),
+  member: recordType(
+    formats.consumerGroupMemberMetadataKey,
+    formats.consumerGroupMemberMetadataValue,
+  ),
+  targetEpoch: recordType(
+    formats.consumerGroupTargetAssignmentMetadataKey,
+    formats.consumerGroupTargetAssignmentMetadataValue,
+  ),
+  target: recordType(
+    formats.consumerGroupTargetAssignmentMemberKey,
+    formats.consumerGroupTargetAssignmentMemberValue,
+  ),
+  current: recordType(
+    formats.consumerGroupCurrentMemberAssignmentKey,
+    formats.consumerGroupCurrentMemberAssignmentValue,
+  ),
+  /** The topics that a pattern matched. */
+  pattern: recordType(
+    formats.consumerGroupRegularExpressionKey,
+    formats.consumerGroupRegularExpressionValue,
+  ),
+} as const
+
+/** What a member says of itself. Its topic names are sorted and distinct; without a pattern, the pattern is ''. */
+export type ConsumerMember = ValueOf<typeof formats.consumerGroupMemberMetadataValue>
+
+/** A member's epoch, and the partitions that it owns. */
+export type CurrentAssignment = ValueOf<typeof formats.consumerGroupCurrentMemberAssignmentValue>
+
+/** Each partition with the member epoch at which it was assigned (KIP-1251). */
+export type PartitionsWithEpochs = CurrentAssignment['assignedPartitions']
+
+export const ReconciliationState = {
+  STABLE: 0,
+  /** The member must revoke partitions before its epoch rises. */
+  UNREVOKED_PARTITIONS: 1,
+  /** The member waits for partitions that others still own. */
+  UNRELEASED_PARTITIONS: 2,
+} as const
+
+/** Member epochs with a meaning of their own. */
+export const JOIN_EPOCH = 0
+export const LEAVE_EPOCH = -1
+/** A static member has left for a restart, and keeps its partitions until its session ends. */
+export const STATIC_LEAVE_EPOCH = -2
+
+export const NEW_MEMBER: ConsumerMember = {
+  instanceId: null,
+  rackId: null,
+  clientId: '',
+  clientHost: '',
+  subscribedTopicNames: [],
+  subscribedTopicRegex: '',
+  rebalanceTimeoutMs: -1,
+  serverAssignor: null,
+  classicMemberMetadata: null,
+}
+
+export const NO_ASSIGNMENT: CurrentAssignment = {
+  memberEpoch: JOIN_EPOCH,
+  previousMemberEpoch: -1,
+  state: ReconciliationState.STABLE,
+  assignedPartitions: NO_PARTITIONS,
+  partitionsPendingRevocation: NO_PARTITIONS,
+}
+
+export function sortedTopicNames(names: Iterable<string>): string[] {
+  return [...new Set(names)].toSorted()
+}

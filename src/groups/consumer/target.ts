@@ -1,0 +1,60 @@
+// Keeps a consumer group's target assignment up to date: gathers what the assignor needs, and runs it at most once an interval.
+
+import type { GroupBatch } from '../group-batch.ts'
+import type { AssignableMember, AssignableTopic, ServerAssignor } from './assignors/assignor.ts'
+import { assignByRange } from './assignors/range.ts'
+import { assignUniformly } from './assignors/uniform.ts'
+import type { ConsumerGroup } from './consumer-group.ts'
+import type { ConsumerMember } from './records.ts'
+
+const ASSIGNORS: Readonly<Record<string, ServerAssignor>> = {
+  uniform: assignUniformly,
+  range: assignByRange,
+}
+
+/** A new member reads nothing until the next target assignment, so it waits only this part of the assignment interval. */
+const NEWCOMER_INTERVAL_SHARE = 1 / 4
+
+/** Returns how long until a stale target may be computed; undefined: the target is up to date. */
+export function updateTarget(
+  group: ConsumerGroup,
+  batch: GroupBatch,
+  { forNewcomer }: { readonly forNewcomer: boolean },
+): number | undefined {
+  if (group.haveTopicsChanged) group.bumpEpoch(batch)
+  if (group.assignmentEpoch >= group.epoch) return undefined
+  const intervalMs = group.configs['consumer.assignment.interval.ms']
+  const delayMs = group.assignmentDelayMs(intervalMs * (forNewcomer ? NEWCOMER_INTERVAL_SHARE : 1))
+  if (delayMs > 0) return delayMs
+  const targets = ASSIGNORS[group.assignorName]!({
+    members: assignableMembers(group),
+    ownerOf: (topicId, partition) => group.ownerOf(topicId, partition),
+  })
+  group.setTarget(batch, targets)
+  return undefined
+}
+
+/** Members learn of a change with their next heartbeat, so those whose heartbeat is due first are the first to be changed. */
+function assignableMembers(group: ConsumerGroup): AssignableMember[] {
+  const { metadata } = group.host
+  const topics = new Map<string, AssignableTopic>()
+  const subscriptions = new Map<string, ReadonlySet<AssignableTopic>>()
+  const topicOf = (name: string): AssignableTopic[] => {
+    const partitionCount = metadata.partitionCount(name)
+    if (partitionCount === undefined) return []
+    if (!topics.has(name)) topics.set(name, { topicId: metadata.topicId(name), partitionCount })
+    return [topics.get(name)!]
+  }
+  const subscriptionOf = (member: ConsumerMember): ReadonlySet<AssignableTopic> => {
+    const key = group.subscriptionKey(member)
+    if (!subscriptions.has(key)) {
+      subscriptions.set(key, new Set(group.topicsOf(member).flatMap(topicOf)))
+    }
+    return subscriptions.get(key)!
+  }
+  return group.pacing.byNextHeartbeat(group.members.keys()).map((memberId) => {
+    const member = group.members.get(memberId)!
+    const { instanceId } = member
+    return { memberId, instanceId, topics: subscriptionOf(member), target: group.target(memberId) }
+  })
+}

@@ -1,0 +1,102 @@
+// TxnOffsetCommit: the group's partition of `__consumer_offsets` joins the transaction like any other, and then takes the offsets as a
+// transactional batch. The member is checked after the join, in the turn of the append, because a rebalance may happen in between.
+
+import { Level } from '../base/format-level.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import type { RequestOf } from '../protocol/message.ts'
+import type { txnOffsetCommit } from '../protocol/messages/txn-offset-commit.ts'
+import type { ReplicatedLog } from '../replicated/replicated-log.ts'
+import type { TransactionJoin, TransactionJoinResult } from '../replicated/transaction-ports.ts'
+import type { TransactionalAppender, VerifiedJoin } from '../replicated/transactional-appends.ts'
+import { checkLevel } from './feature-level.ts'
+import type { GroupRequestContext, OffsetCommitResponse } from './group-api.ts'
+import { groupPartition } from './group-partition.ts'
+import type { GroupShard, OffsetCommit } from './group-shard.ts'
+import { appendOffsets, catchUpForCommit, needsCatchUp, refusedCommit } from './offset-commit.ts'
+
+export type TxnOffsetCommitRequest = RequestOf<typeof txnOffsetCommit>
+
+/** The transactional side of `__consumer_offsets`. */
+export interface OffsetsTransactionPort {
+  /** Undefined if the partition is not open on this node. */
+  appenderOf(partition: number): TransactionalAppender | undefined
+  join(join: Omit<TransactionJoin, 'topic'>): Promise<TransactionJoinResult>
+}
+
+const ABORTABLE_SINCE = 4
+/** Before transaction version 2 (KIP-890), the client adds the partition with AddOffsetsToTxn, and that is only verified here. */
+const IMPLICIT_JOIN_SINCE = 5
+export const TXN_OFFSET_TOPIC_IDS_SINCE = 6
+
+export async function commitTransactionalOffsets(
+  shard: GroupShard,
+  request: TxnOffsetCommitRequest,
+  context: GroupRequestContext,
+  port: OffsetsTransactionPort,
+): Promise<OffsetCommitResponse> {
+  const { host } = shard
+  const { metadata } = host
+  const { transactionalId, producerId, producerEpoch } = request
+  const { apiVersion } = context
+  const refuse = (errorCode: ErrorCode): OffsetCommitResponse => refusedCommit(request, errorCode)
+  if (producerId < 0 || producerEpoch < 0) return refuse(ErrorCode.INVALID_PRODUCER_ID_MAPPING)
+  const unsupported = await checkLevel(metadata, Level.TRANSACTIONS, 'A transaction')
+  if (unsupported !== undefined) return refuse(unsupported.errorCode)
+  const byId = apiVersion >= TXN_OFFSET_TOPIC_IDS_SINCE
+  if (needsCatchUp(request, byId, metadata) && !(await catchUpForCommit(metadata))) {
+    return refuse(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+  }
+  const count = metadata.offsetsPartitionCount()
+  const partition = count === undefined ? -1 : groupPartition(request.groupId, count)
+  const appender = port.appenderOf(partition)
+  if (appender === undefined) return refuse(ErrorCode.NOT_COORDINATOR)
+  const guard = appender.beginJoin({ producerId, producerEpoch })
+  let join: VerifiedJoin | undefined
+  if (guard !== undefined) {
+    const verifyOnly = apiVersion < IMPLICIT_JOIN_SINCE
+    const joined = await port.join({
+      transactionalId,
+      producerId,
+      producerEpoch,
+      partition,
+      verifyOnly,
+    })
+    if (joined.kind === 'refused') return refuse(joinErrorCode(joined.errorCode, apiVersion))
+    join = { guard, position: joined.position }
+  }
+  return appendOffsets({ ...request, retentionTimeMs: -1 }, context, host, {
+    ...{ byId, isTransactional: true },
+    append: (commit) => appendInTransaction(shard, commit, { request, appender, join }),
+  })
+}
+
+function joinErrorCode(errorCode: ErrorCode, apiVersion: number): ErrorCode {
+  const isUnknown = errorCode === ErrorCode.TRANSACTION_ABORTABLE && apiVersion < ABORTABLE_SINCE
+  return isUnknown ? ErrorCode.INVALID_TXN_STATE : errorCode
+}
+
+interface JoinedTransaction {
+  readonly request: TxnOffsetCommitRequest
+  readonly appender: TransactionalAppender
+  readonly join: VerifiedJoin | undefined
+}
+
+async function appendInTransaction(
+  shard: GroupShard,
+  commit: OffsetCommit,
+  { request: { producerId, producerEpoch }, appender, join }: JoinedTransaction,
+): Promise<ErrorCode> {
+  if (shard.unavailable !== ErrorCode.NONE) return shard.unavailable
+  let refusal: ErrorCode | undefined
+  const append: ReplicatedLog['append'] = (batch, options) => {
+    const result = appender.appendForCoordinator(batch, { ...options, join })
+    if (result.kind !== 'refused') return result
+    // The other refusals are retriable, in codes that only Produce has.
+    const isFenced = result.error === ErrorCode.INVALID_PRODUCER_EPOCH
+    refusal = isFenced ? result.error : ErrorCode.COORDINATOR_NOT_AVAILABLE
+    return { kind: 'rejected', reason: 'fenced-epoch' }
+  }
+  const transaction = { producerId, producerEpoch, writer: { append } }
+  const outcome = await shard.commit({ ...commit, transaction })
+  return refusal ?? outcome
+}
