@@ -27,6 +27,7 @@ export function bundle(outDir) {
         { in: 'src/server/chronik.ts', out: 'server/chronik' },
         { in: `${CLIENTS}/chronik.ts`, out: 'load/chronik' },
         { in: `${CLIENTS}/kcat.ts`, out: 'load/kcat' },
+        { in: `${CLIENTS}/pipeline-worker.ts`, out: 'load/pipeline-worker' },
       ],
       outdir: outDir,
       // As deep as the sources, so that what is looked up from `import.meta.url` is found from here too.

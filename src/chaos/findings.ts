@@ -15,6 +15,7 @@ import { failoversOf } from './failovers.ts'
 import type { Break, Journal } from './journal.ts'
 import type { ChaosOptions } from './options.ts'
 import { phasesOf } from './phases.ts'
+import type { Pipeline } from './pipeline/pipeline.ts'
 import type { LastReading } from './read-back.ts'
 import type { Findings, Machine, ReportedAnomaly, ChaosEnd } from './report-data.ts'
 import { reportMetrics } from './report/metrics.ts'
@@ -38,6 +39,7 @@ export interface FoundByRun {
   readonly losses: readonly Loss[]
   readonly history: History
   readonly reading: LastReading | undefined
+  readonly pipeline?: Pick<Pipeline, 'anomalies' | 'figures'> | undefined
 }
 
 export function machineNow(): Machine {
@@ -90,7 +92,8 @@ export function findingsOf(found: FoundByRun): Findings {
       toMs: toMs(one),
     })),
     failovers: [...failoversOf(breaks, metadata.flat(), deliveries), ...restoresOf(losses, breaks)],
-    anomalies: anomalies.map((anomaly) => reported(anomaly, options.command)),
+    anomalies: [...anomalies, ...(found.pipeline?.anomalies ?? [])].map((anomaly) => reported(anomaly, options.command)),
+    ...(found.pipeline === undefined ? {} : { pipeline: found.pipeline.figures }),
     readBack: reading?.readBack ?? [],
     timeline: timelineOf(deliveries, startedMs, durationMs),
     leaders: metadata.flatMap((log) => leaderSpans(log, breaks, { startedMs, endedMs })),

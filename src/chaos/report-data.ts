@@ -49,6 +49,21 @@ export interface ChaosReport {
   readonly leaders: readonly LeaderSpan[]
   readonly nodesDown: readonly DownSpan[]
   readonly metrics: readonly MetricSample[]
+  /** Only in the scenario `exactly-once`. */
+  readonly pipeline?: PipelineFigures
+}
+
+export interface PipelineFigures {
+  /** The output topic. */
+  readonly topic: string
+  /** Transactions, as the workers reported them. */
+  readonly committed: number
+  readonly aborted: number
+  readonly workersKilled: number
+  /** Workers that were paused, replaced, and then resumed. */
+  readonly zombies: number
+  /** Records. Null: the pipeline did not finish, so the output was not checked whole. */
+  readonly checked: { readonly inputs: number; readonly outputs: number } | null
 }
 
 /** All that the engine finds out. The verdict follows from it (`verdictOf`). */

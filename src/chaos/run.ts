@@ -15,6 +15,7 @@ import { findingsOf, machineNow } from './findings.ts'
 import { Journal } from './journal.ts'
 import { Opening } from './opening.ts'
 import type { ChaosOptions } from './options.ts'
+import { Pipeline, PipelineStalled } from './pipeline/pipeline.ts'
 import { Progressing } from './progressing.ts'
 import { readBack, type LastReading } from './read-back.ts'
 import type { Findings, LiveView, ChaosEnd } from './report-data.ts'
@@ -37,6 +38,7 @@ export class ChaosRun {
   readonly #opening: Opening
   #tail: Tail | undefined
   #disaster: Disaster | undefined
+  #pipeline: Pipeline | undefined
   #reading: LastReading | undefined
   #rounds = 0
 
@@ -59,6 +61,7 @@ export class ChaosRun {
       endedMs = nowMs()
       await over(this.#tail?.close())
       await over(this.#disaster?.close())
+      await this.#pipeline?.close()
       await this.#opening.close()
     }
     return findingsOf({
@@ -75,6 +78,7 @@ export class ChaosRun {
       losses: this.#disaster?.losses ?? [],
       history: this.#recorder.history(),
       reading: this.#reading,
+      pipeline: this.#pipeline,
     })
   }
 
@@ -93,6 +97,7 @@ export class ChaosRun {
       const parts = await this.#open()
       progress = new Progressing(parts, this.#options, this.#startedMs, () => this.#rounds)
       await new Stage(parts).whole()
+      await this.#pipeline?.open()
       const end = await this.#breakThings(parts)
       if (this.#disaster?.isOpen === true) return end
       const stuck = await this.#endTail()
@@ -100,6 +105,10 @@ export class ChaosRun {
       const { topic, partitions } = this.#options
       const bootstrap = kafkaAddresses(parts.subject)
       this.#reading = await readBack(this.#env, this.#recorder, { bootstrap, topic, partitions })
+      if (this.#pipeline !== undefined && this.#reading.whole !== undefined) {
+        this.#view.phase('checking the output')
+        await this.#pipeline.check(this.#reading.whole)
+      }
       return end.how === 'complete' ? (stuck ?? end) : end
     } catch (error) {
       if (error instanceof Failure) throw error
@@ -127,12 +136,17 @@ export class ChaosRun {
     const [env, recorder] = [this.#env, this.#recorder]
     const where = { bootstrap: kafkaAddresses(open.subject), topic, partitions }
     this.#tail = new Tail(env, recorder, where)
+    if (this.#options.scenario.transactional === true) {
+      const [options, view, stopping] = [this.#options, this.#view, this.#stopping]
+      this.#pipeline = new Pipeline({ env, options, bootstrap: where.bootstrap, view, stopping })
+    }
     let believers = 0
     const parts: StageParts = {
       ...open,
       load: undefined,
       drivers: this.#opening.drivers,
       disaster: undefined,
+      pipeline: this.#pipeline,
       readEverything: () => recordReading(env, recorder, where),
       believe: (node, led) => {
         const address = open.subject.kafka.get(node)
@@ -204,7 +218,7 @@ async function within(ms: number, work: Promise<void>): Promise<void> {
 function endOf(error: unknown): ChaosEnd {
   const text = error instanceof Error ? error.message : String(error)
   if (error instanceof Stopped) return { how: 'interrupted', text }
-  if (error instanceof NotRecovered) return { how: 'not-recovered', text: sentence(text) }
+  if (error instanceof NotRecovered || error instanceof PipelineStalled) return { how: 'not-recovered', text: sentence(text) }
   return { how: 'broken', text: sentence(text) }
 }
 

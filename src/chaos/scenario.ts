@@ -17,6 +17,8 @@ export interface Scenario {
   readonly proxied?: boolean
   /** It is backed up, lost and restored (`stage.disaster`). */
   readonly backedUp?: boolean
+  /** A transactional pipeline copies the load to another topic (`stage.pipeline`). */
+  readonly transactional?: boolean
   /** Each node has a small disk of its own, which can be filled. */
   readonly smallDisks?: true | 'if possible'
   /** Of each record's value. Default: 200. */

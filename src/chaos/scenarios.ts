@@ -5,6 +5,7 @@ import { cascade } from './scenarios/cascade.ts'
 import { corruption } from './scenarios/corruption.ts'
 import { disaster } from './scenarios/disaster.ts'
 import { diskFull } from './scenarios/disk-full.ts'
+import { exactlyOnce } from './scenarios/exactly-once.ts'
 import { leaderKill } from './scenarios/leader-kill.ts'
 import { mixed } from './scenarios/mixed.ts'
 import { networkSplit } from './scenarios/partition.ts'
@@ -24,5 +25,6 @@ export const scenarios: readonly Scenario[] = [
   corruption,
   restartStorm,
   disaster,
+  exactlyOnce,
   mixed,
 ]

@@ -9,6 +9,7 @@ import type { Disaster } from './disaster/disaster.ts'
 import { breakages, type BreakageName, type MendName } from './breakages.ts'
 import type { Expectation } from './expectations.ts'
 import type { Break, Journal } from './journal.ts'
+import type { Pipeline } from './pipeline/pipeline.ts'
 import type { LiveView, MetricSample } from './report-data.ts'
 import { enumerated } from './report/words.ts'
 import { scrape } from './scrape.ts'
@@ -35,6 +36,8 @@ export interface StageParts {
   readonly stopping: Stopping
   /** Of scenarios that are backed up. */
   disaster: Disaster | undefined
+  /** Of transactional scenarios. */
+  readonly pipeline: Pipeline | undefined
   readonly readEverything: () => Promise<void>
   /** See believer.ts. */
   readonly believe: (node: number, partitions: readonly number[]) => Promise<() => Promise<void>>
@@ -112,6 +115,12 @@ export class Stage {
     if (disaster === undefined)
       throw new Error('internal error: this scenario runs without a backup')
     return disaster
+  }
+
+  get pipeline(): Pipeline {
+    const { pipeline } = this.#parts
+    if (pipeline === undefined) throw new Error('internal error: this scenario has no pipeline')
+    return pipeline
   }
 
   get hasSmallDisks(): boolean {

@@ -38,7 +38,7 @@ export function clientProgram(file: string): string {
 }
 
 /** One that runs in Node. */
-function nodeProgram(name: string): readonly [string, string] {
+export function nodeProgram(name: string): readonly [string, string] {
   return [process.execPath, clientProgram(`${name}.${isBuilt ? 'js' : 'ts'}`)]
 }
 

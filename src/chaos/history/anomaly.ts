@@ -44,6 +44,11 @@ export type AnomalyName =
   | 'stale-read'
   | 'topic-resurrected'
   | 'producer-id-reused'
+  /** The output of a transactional pipeline differs from its input. */
+  | 'output-missing'
+  | 'output-duplicate'
+  | 'output-aborted'
+  | 'output-phantom'
 
 export interface Anomaly {
   readonly name: AnomalyName

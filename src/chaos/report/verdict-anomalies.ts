@@ -41,6 +41,7 @@ export function headlineOfAnomalies(findings: Findings, wasRead: boolean): strin
     return `${count(totals.lost, 'acknowledged record')} ${totals.lost === 1 ? 'was' : 'were'} lost.`
   }
   if (anomalies.some(({ name }) => losses.includes(name))) return 'Records were lost.'
+  if (anomalies.some(({ name }) => name.startsWith('output-'))) return 'The output is not exact.'
   const broken = anomalies.length === 1 ? 'a guarantee was violated' : 'guarantees were violated'
   if (wasRead) return `Nothing was lost, but ${broken}.`
   return `${broken.charAt(0).toUpperCase()}${broken.slice(1)}.`

@@ -23,7 +23,8 @@ export function chaosVerdict(findings: Findings): ChaosVerdict {
 }
 
 /** A backup is always a little behind. */
-function goodHeadline({ failovers }: Findings): string {
+function goodHeadline({ failovers, pipeline }: Findings): string {
+  if (pipeline !== undefined) return 'The output is exact, and nothing was lost.'
   const behind = failovers.filter(({ what }) => what === 'not in the backup')
   if (behind.length === 0) return 'Nothing was lost.'
   const most = lasting(Math.max(...behind.map(({ ms }) => ms)))
@@ -79,8 +80,9 @@ function doubtOf(findings: Findings): Reason | undefined {
       : 'Interrupted before the log was read back.'
     return { headline, sentences: interruption(findings, end.text) }
   }
-  if (isProven(findings)) return undefined
-  return { headline: 'Not proven: the log was not read back.', sentences: [] }
+  if (!isProven(findings)) return { headline: 'Not proven: the log was not read back.', sentences: [] }
+  if (findings.pipeline?.checked !== null) return undefined
+  return { headline: 'Not proven: the output was not checked.', sentences: [] }
 }
 
 function interruption({ rounds, repeat }: Findings, text: string): string[] {
@@ -95,7 +97,18 @@ export function isProven({ totals, readBack }: Findings): boolean {
 }
 
 function whatIsKnown(findings: Findings): string[] {
-  return [ofAcknowledged(findings), ...ofOthers(findings), ...ofReaders(findings)]
+  return [ofAcknowledged(findings), ...ofOthers(findings), ...ofReaders(findings), ...ofPipeline(findings)]
+}
+
+function ofPipeline({ pipeline, anomalies }: Findings): string[] {
+  if (pipeline === undefined) return []
+  const { committed, aborted, workersKilled, zombies, checked } = pipeline
+  const work =
+    `The pipeline committed ${count(committed, 'transaction')} and aborted ${grouped(aborted)}, while ` +
+    `${count(workersKilled, 'worker')} ${be(workersKilled)} killed and ${grouped(zombies)} returned as a zombie.`
+  if (checked === null) return [work]
+  const exactly = anomalies.length === 0 ? ', exactly one for each' : ''
+  return [work, `It turned ${count(checked.inputs, 'input record')} into ${count(checked.outputs, 'output record')}${exactly}.`]
 }
 
 function ofAcknowledged(findings: Findings): string {

@@ -18,6 +18,7 @@ Try this first; it takes about 15 seconds, needs no setup and cleans up after it
 
 More:
   chronik chaos cascade --report chaos-reports  (writes an HTML report; the console of "chronik dev" also shows it)
+  chronik chaos exactly-once --repeat 3
   chronik chaos mixed --minutes 5 --nodes 5 --seed 7
   chronik chaos leader-kill --client java --repeat 20
   chronik chaos --bootstrap 127.0.0.1:9092      (writes and verifies, injects no faults)

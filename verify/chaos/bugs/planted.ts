@@ -7,6 +7,7 @@ import { BUGS } from '../../sim/bugs.ts'
 import { Prng } from '../../../src/env/sim/prng.ts'
 import { replace, replaceGetter } from '../../sim/replace.ts'
 import { loseTail } from './lost-tail.ts'
+import { abortSomeCommits, listNoAborted } from './transaction-bugs.ts'
 
 export interface PlantedBug {
   readonly name: string
@@ -41,6 +42,18 @@ export const plantedBugs: readonly PlantedBug[] = [
     what: 'a new leader refuses some batches at first, and takes those that follow them',
     scenario: 'leader-kill',
     plant: takeInAnyOrder,
+  },
+  {
+    name: 'aborted-list-empty',
+    what: 'a read_committed fetch response lists no aborted transactions',
+    scenario: 'exactly-once',
+    plant: listNoAborted,
+  },
+  {
+    name: 'commit-aborts',
+    what: 'some commits are confirmed, but abort the transaction',
+    scenario: 'exactly-once',
+    plant: abortSomeCommits,
   },
   { name: 'vote-not-kept', what: 'a vote is forgotten in a restart' },
 ]

@@ -1,0 +1,102 @@
+// One worker of the exactly-once pipeline. In each transaction it copies some input records to the output and commits the input's
+// offsets. It prints `ready`, then `committed` or `aborted` for each transaction, and ends with its standard input, or when it is fenced.
+
+import { sleepBy } from '../../client/client-env.ts'
+import { isTransient } from '../../client/client-error.ts'
+import { Cluster } from '../../client/cluster.ts'
+import type { ConsumedRecord } from '../../client/consumer.ts'
+import { GroupConsumer } from '../../client/group-consumer.ts'
+import { TransactionError } from '../../client/transactions/transaction-error.ts'
+import { TransactionalProducer } from '../../client/transactions/transactional-producer.ts'
+import { nodeEnv } from '../../env/node/node-env.ts'
+import { tokenOf } from '../history/tokens.ts'
+import type { OutputValue, WorkerArguments } from '../pipeline/worker-protocol.ts'
+import { addressesOf } from './addresses.ts'
+
+const POLL_MS = 200
+/** Each transaction stays open this long with its records written, so that most faults hit an open one. */
+const OPEN_MS = 60
+const ABORT_ONE_IN = 8
+
+const given = JSON.parse(process.argv[2] ?? '') as WorkerArguments
+const env = nodeEnv()
+const cluster = new Cluster(env, { bootstrap: addressesOf(given.bootstrap), clientId: given.name })
+const producer = new TransactionalProducer(cluster, {
+  transactionalId: given.name,
+  transactionTimeoutMs: 20_000,
+  protocol: given.protocol,
+  producer: { autoCreateTopics: false },
+})
+const consumer = new GroupConsumer(cluster, {
+  groupId: given.groupId,
+  groupInstanceId: given.name,
+  topics: [given.input],
+  startAt: 'beginning',
+  autoCommitMs: undefined,
+  sessionTimeoutMs: 10_000,
+  heartbeatMs: 500,
+})
+
+/** Repeats a call whose outcome is unknown. */
+async function settled(call: () => Promise<void>): Promise<void> {
+  for (;;) {
+    try {
+      return await call()
+    } catch (error) {
+      const isUnknown = error instanceof TransactionError && error.kind === 'unknown'
+      if (!isUnknown || producer.state === 'failed') throw error
+    }
+  }
+}
+
+/** Whether it committed. */
+async function transact(records: readonly ConsumedRecord[], doomed: boolean): Promise<boolean> {
+  await settled(() => producer.begin())
+  try {
+    for (const { partition, offset, value } of records) {
+      const output: OutputValue = { partition, offset, token: tokenOf(value), doomed }
+      await producer.whenRoom()
+      void producer.send({
+        topic: given.output,
+        // Each transaction spans the output's partitions.
+        partition: (partition + offset) % given.partitions,
+        key: null,
+        value: Buffer.from(JSON.stringify(output)),
+      })
+    }
+    await producer.flush()
+    await producer.sendOffsets(given.groupId, consumer.consumed(), consumer.committer)
+    await sleepBy(env.timers, OPEN_MS)
+    if (!doomed) {
+      await settled(() => producer.commit())
+      return true
+    }
+  } catch (error) {
+    if (!(error instanceof TransactionError) || error.kind !== 'abortable') throw error
+  }
+  await settled(() => producer.abort())
+  consumer.rewind()
+  return false
+}
+
+async function work(): Promise<never> {
+  await settled(() => producer.init())
+  process.stdout.write('ready\n')
+  for (let transactions = 0; ; ) {
+    const records = await consumer.poll(POLL_MS).catch((error: unknown) => {
+      if (!isTransient(error)) throw error
+      return []
+    })
+    if (records.length === 0) continue
+    const isCommitted = await transact(records, ++transactions % ABORT_ONE_IN === 0)
+    process.stdout.write(isCommitted ? 'committed\n' : 'aborted\n')
+  }
+}
+
+// Ctrl-C is meant for the run, which still needs its workers to finish the pipeline.
+for (const signal of ['SIGINT', 'SIGHUP'] as const) process.on(signal, () => undefined)
+process.stdin.on('end', () => process.exit(0)).resume()
+await work().catch((error: unknown) => {
+  process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`)
+  process.exit(1)
+})

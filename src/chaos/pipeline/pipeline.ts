@@ -1,0 +1,223 @@
+// A transactional read-process-write pipeline beside a run's load: workers copy the load's topic to an output topic. At the end the
+// output is compared with the input, as a consumer saw it while faults were injected and as a new consumer sees it.
+
+import { createTopic } from '../../client/admin-topics.ts'
+import type { ClientEnv } from '../../client/client-env.ts'
+import { isTransient } from '../../client/client-error.ts'
+import { Cluster } from '../../client/cluster.ts'
+import { Consumer } from '../../client/consumer.ts'
+import { Coordinator } from '../../client/coordinator.ts'
+import { fetchCommitted } from '../../client/group-offsets.ts'
+import { findOffsets, type TopicPartition } from '../../client/partition-offsets.ts'
+import { addressesOf } from '../clients/addresses.ts'
+import { nowMs } from '../clients/load.ts'
+import type { WholePartition } from '../clients/whole-log.ts'
+import type { Anomaly } from '../history/anomaly.ts'
+import type { ChaosOptions } from '../options.ts'
+import { sleep } from '../processes/process.ts'
+import type { LiveView, PipelineFigures } from '../report-data.ts'
+import type { Stopping } from '../stopping.ts'
+import { checkOutput, type OutputRecord } from './check-output.ts'
+import { PipelineWorkers } from './workers.ts'
+
+/** The pipeline does not make progress although a majority of the nodes is up. */
+export class PipelineStalled extends Error {}
+
+export interface PipelineParts {
+  readonly env: ClientEnv
+  readonly options: ChaosOptions
+  readonly bootstrap: string
+  readonly view: LiveView
+  readonly stopping: Stopping
+}
+
+/** The transaction version of each worker. */
+const PROTOCOLS = [2, 1, 2] as const
+/** Longer than the workers' transaction and session timeouts together. */
+const STALL_MS_MAX = 60_000
+const LOOK_MS = 50
+/** How long a zombie may try to go on. */
+const ZOMBIE_MS = 1_000
+
+export class Pipeline {
+  readonly #parts: PipelineParts
+  readonly #cluster: Cluster
+  readonly #groupId: string
+  readonly #output: string
+  #workers: PipelineWorkers | undefined
+  #follower: OutputReader | undefined
+  #killed = 0
+  #zombies = 0
+  #checked: { readonly inputs: number; readonly outputs: number } | undefined
+  anomalies: readonly Anomaly[] = []
+
+  constructor(parts: PipelineParts) {
+    const { env, options, bootstrap } = parts
+    this.#parts = parts
+    this.#cluster = new Cluster(env, { bootstrap: addressesOf(bootstrap), clientId: 'pipeline' })
+    this.#groupId = `${options.topic}-pipeline`
+    this.#output = `${options.topic}-output`
+  }
+
+  get workerCount(): number {
+    return PROTOCOLS.length
+  }
+
+  get figures(): PipelineFigures {
+    return {
+      topic: this.#output,
+      committed: this.#workers?.committed ?? 0,
+      aborted: this.#workers?.aborted ?? 0,
+      workersKilled: this.#killed,
+      zombies: this.#zombies,
+      checked: this.#checked ?? null,
+    }
+  }
+
+  async open(): Promise<void> {
+    const { options, bootstrap, stopping } = this.#parts
+    const { topic: input, partitions, replicas: replicationFactor } = options
+    const [groupId, output] = [this.#groupId, this.#output]
+    await stopping.before(createTopic(this.#cluster, { name: output, partitions, replicationFactor }))
+    this.#follower = new OutputReader(this.#cluster, this.#partitionsOf(output))
+    this.#workers = new PipelineWorkers(
+      PROTOCOLS.map((protocol, i) => ({
+        ...{ bootstrap, groupId, input, output, partitions, protocol },
+        name: `${input}-worker-${i + 1}`,
+      })),
+    )
+  }
+
+  /** Resolves when all workers are ready and another transaction has committed. Throws PipelineStalled, Stopped. */
+  async progress(): Promise<void> {
+    const workers = this.#workers!
+    const holds = async (what: string, condition: () => boolean): Promise<void> =>
+      this.#until(what, () => {
+        this.#parts.stopping.check()
+        return condition()
+      })
+    await holds('not all workers had started', () => workers.areReady)
+    const before = workers.committed
+    await holds('no transaction had committed', () => workers.committed > before)
+  }
+
+  /** SIGKILL; a successor starts at once. */
+  killWorker(index: number): void {
+    this.#workers!.replace(index).child.signal('SIGKILL')
+    this.#killed++
+    this.#parts.view.note(`worker ${index + 1} killed`)
+  }
+
+  /** Freezes a worker, lets a successor take over, and then lets the zombie go on with its transaction. */
+  async raiseZombie(index: number): Promise<void> {
+    const { child, ended } = this.#workers!.replace(index)
+    child.pause()
+    this.#zombies++
+    this.#parts.view.note(`worker ${index + 1} paused and replaced`)
+    try {
+      await this.progress()
+      child.resume()
+      await this.#parts.stopping.before(Promise.race([ended, sleep(ZOMBIE_MS)]))
+    } finally {
+      child.signal('SIGKILL')
+    }
+  }
+
+  /** After the load has ended. `anomalies` is set even if it throws PipelineStalled. */
+  async check(input: readonly WholePartition[]): Promise<void> {
+    const follower = this.#follower!
+    const last = new OutputReader(this.#cluster, this.#partitionsOf(this.#output))
+    let isComplete = false
+    try {
+      await this.#until('the pipeline had not processed all input', () => this.#hasProcessed(input))
+      await this.#workers?.close()
+      const wanted = this.#partitionsOf(this.#output).map((one) => ({ ...one, at: 'end' as const }))
+      const ends = await findOffsets(this.#cluster, wanted)
+      await this.#until('an open transaction still held back the output', () =>
+        [follower, last].every((reader) => reader.hasReached(ends)),
+      )
+      isComplete = true
+    } finally {
+      last.close()
+      const check = (reader: string, { records }: OutputReader): Anomaly[] =>
+        checkOutput(input, { topic: this.#output, reader, records, isComplete })
+      const atEnd = check('a consumer that read the output at the end', last)
+      const meanwhile = check('the consumer that read the output during the run', follower)
+      this.anomalies = [
+        ...atEnd,
+        ...meanwhile.filter(({ name }) => !atEnd.some((other) => other.name === name)),
+      ]
+    }
+    const inputs = input.reduce((sum, { records }) => sum + records.length, 0)
+    this.#checked = { inputs, outputs: last.records.length }
+  }
+
+  async close(): Promise<void> {
+    this.#follower?.close()
+    this.#cluster.close()
+    await this.#workers?.close()
+  }
+
+  #partitionsOf(topic: string): TopicPartition[] {
+    const { partitions: length } = this.#parts.options
+    return Array.from({ length }, (_, partition) => ({ topic, partition }))
+  }
+
+  async #hasProcessed(input: readonly WholePartition[]): Promise<boolean> {
+    const coordinator = new Coordinator(this.#cluster, this.#groupId)
+    const partitions = this.#partitionsOf(this.#parts.options.topic)
+    try {
+      const committed = await fetchCommitted(coordinator, this.#groupId, partitions, 1000, true)
+      const offsets = new Map(committed.map(({ partition, offset }) => [partition, offset]))
+      return input.every(({ records }, i) => (offsets.get(i) ?? 0) > (records.at(-1)?.offset ?? -1))
+    } catch (error) {
+      if (isTransient(error)) return false
+      throw error
+    }
+  }
+
+  async #until(otherwise: string, holds: () => boolean | Promise<boolean>): Promise<void> {
+    const endMs = nowMs() + STALL_MS_MAX
+    while (!(await holds())) {
+      if (nowMs() > endMs) {
+        const said = this.#workers?.lastWords ?? ''
+        const last = said === '' ? '' : ` The last error of a worker was: ${said}`
+        throw new PipelineStalled(`After ${STALL_MS_MAX / 1000} s ${otherwise}.${last}`)
+      }
+      await sleep(LOOK_MS)
+    }
+  }
+}
+
+/** A `read_committed` consumer of the whole output. */
+class OutputReader {
+  readonly records: OutputRecord[] = []
+  readonly #consumer: Consumer
+  #failure: unknown
+  #isClosed = false
+
+  constructor(cluster: Cluster, partitions: readonly TopicPartition[]) {
+    this.#consumer = new Consumer(cluster, { isolation: 'read_committed' })
+    this.#consumer.assign(partitions.map((one) => ({ ...one, from: { offset: 0 } })))
+    this.#read().catch((error: unknown) => (this.#failure = error))
+  }
+
+  /** Throws what ended the reading. */
+  hasReached(ends: readonly (TopicPartition & { readonly offset: number })[]): boolean {
+    if (this.#failure !== undefined) throw this.#failure
+    return ends.every((end) => (this.#consumer.position(end) ?? 0) >= end.offset)
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#consumer.close()
+  }
+
+  async #read(): Promise<void> {
+    while (!this.#isClosed) {
+      for (const { partition, offset, value } of await this.#consumer.poll(500)) {
+        this.records.push({ partition, offset, value: Buffer.from(value ?? []).toString() })
+      }
+    }
+  }
+}

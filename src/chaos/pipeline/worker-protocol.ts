@@ -1,0 +1,22 @@
+// What a worker of the exactly-once pipeline is told, and what it writes. Both travel as JSON.
+
+export interface WorkerArguments {
+  readonly bootstrap: string
+  /** Its transactional id and its group instance id. A worker's replacement has the same name. */
+  readonly name: string
+  readonly groupId: string
+  readonly input: string
+  readonly output: string
+  readonly partitions: number
+  /** The transaction version. */
+  readonly protocol: 1 | 2
+}
+
+/** The value of an output record: the input record that it was made from. */
+export interface OutputValue {
+  readonly partition: number
+  readonly offset: number
+  readonly token: string
+  /** The worker had decided to abort this transaction, so no `read_committed` consumer may ever see the record. */
+  readonly doomed: boolean
+}

@@ -1,0 +1,82 @@
+// The worker processes of the exactly-once pipeline. Like a container platform, it starts a worker again whenever it ends.
+
+import { type Child, startChild } from '../../env/node/child-process.ts'
+import { nodeProgram } from '../clients/load-clients.ts'
+import type { WorkerArguments } from './worker-protocol.ts'
+
+export interface WorkerProcess {
+  readonly child: Child
+  readonly ended: Promise<void>
+  /** It has fenced its predecessors. */
+  isReady: boolean
+}
+
+const RESTART_MS = 200
+
+export class PipelineWorkers {
+  readonly #all: readonly WorkerArguments[]
+  /** By index in `#all`. */
+  readonly #current: WorkerProcess[] = []
+  /** Includes the zombies. */
+  readonly #running = new Set<WorkerProcess>()
+  #isClosed = false
+  committed = 0
+  aborted = 0
+  /** Why a worker last ended by itself. */
+  lastWords = ''
+
+  constructor(all: readonly WorkerArguments[]) {
+    this.#all = all
+    for (const index of all.keys()) this.#start(index)
+  }
+
+  get count(): number {
+    return this.#all.length
+  }
+
+  get areReady(): boolean {
+    return this.#current.every(({ isReady }) => isReady)
+  }
+
+  /** Starts a successor with the same name. What becomes of the predecessor, which it returns, is up to the caller. */
+  replace(index: number): WorkerProcess {
+    const before = this.#current[index]!
+    this.#start(index)
+    return before
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    for (const { child } of this.#running) child.signal('SIGKILL')
+    await Promise.all([...this.#running].map(({ ended }) => ended))
+  }
+
+  #start(index: number): void {
+    const given = this.#all[index]!
+    const [program, script] = nodeProgram('pipeline-worker')
+    const ended = Promise.withResolvers<void>()
+    const child = startChild({
+      program,
+      args: [script, JSON.stringify(given)],
+      environment: process.env,
+      onLine: (line, from) => {
+        if (from === 'err') this.lastWords = `${given.name}: ${line}`
+        else if (line === 'ready') worker.isReady = true
+        else if (line === 'committed') this.committed++
+        else if (line === 'aborted') this.aborted++
+      },
+      onExit: ({ error }) => {
+        if (error !== undefined) this.lastWords = `${given.name}: ${error}`
+        worker.isReady = false
+        this.#running.delete(worker)
+        ended.resolve()
+        setTimeout(() => {
+          if (!this.#isClosed && this.#current[index] === worker) this.#start(index)
+        }, RESTART_MS)
+      },
+    })
+    const worker: WorkerProcess = { child, ended: ended.promise, isReady: false }
+    this.#current[index] = worker
+    this.#running.add(worker)
+  }
+}

@@ -1,0 +1,40 @@
+// Nodes and workers are killed under a transactional pipeline, and a worker returns as a zombie.
+
+import { everythingAcknowledged, goesOn } from '../expectations.ts'
+import type { Scenario } from '../scenario.ts'
+
+export const exactlyOnce: Scenario = {
+  name: 'exactly-once',
+  what: 'Kills nodes and workers of a transactional read-process-write pipeline, and checks that each input has exactly one output.',
+  transactional: true,
+  roundMs: 20_000,
+  async run(stage) {
+    const { pipeline, chance } = stage
+    const anyWorker = (): number => chance.below(pipeline.workerCount)
+    const goOn = async (): Promise<void> => {
+      await pipeline.progress()
+      await stage.rest(chance.between(300, 900))
+    }
+    await stage.phase('all nodes up', everythingAcknowledged, goOn)
+    // Each node in turn, so that every coordinator fails over.
+    for (const node of stage.shuffled()) {
+      await stage.phase('worker killed', everythingAcknowledged, async () => {
+        pipeline.killWorker(anyWorker())
+        await goOn()
+      })
+      await stage.phase('node killed', goesOn, async () => {
+        if (chance.chance(0.5)) pipeline.killWorker(anyWorker())
+        await stage.break('kill', node)
+        await goOn()
+      })
+      await stage.phase('node restarted', goesOn, async () => {
+        await stage.mend(node)
+        await stage.whole()
+      })
+    }
+    await stage.phase('zombie worker', everythingAcknowledged, async () => {
+      await pipeline.raiseZombie(anyWorker())
+      await goOn()
+    })
+  },
+}

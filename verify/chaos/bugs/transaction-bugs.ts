@@ -1,0 +1,26 @@
+// Bugs in transactions that `chronik chaos exactly-once` must find. They change a node's messages, so they depend on none of its modules.
+
+import { endTxn } from '../../../src/protocol/messages/end-txn.ts'
+import { fetch } from '../../../src/protocol/messages/fetch.ts'
+
+export function listNoAborted(): void {
+  const format = fetch.response
+  const encodeTo = format.encodeTo.bind(format)
+  format.encodeTo = (writer, response, version) => {
+    const responses = response.responses.map((topic) => ({
+      ...topic,
+      partitions: topic.partitions.map((one) => ({ ...one, abortedTransactions: [] })),
+    }))
+    encodeTo(writer, { ...response, responses }, version)
+  }
+}
+
+/** The choice depends on the producer's epoch alone, so that a repeated request meets the same fate. */
+export function abortSomeCommits(): void {
+  const format = endTxn.request
+  const decodePrefix = format.decodePrefix.bind(format)
+  format.decodePrefix = (bytes, version) => {
+    const request = decodePrefix(bytes, version)
+    return request.producerEpoch % 10 === 9 ? { ...request, committed: false } : request
+  }
+}
