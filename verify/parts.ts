@@ -81,7 +81,11 @@ export const PARTS: readonly Part[] = [
       chaos('exactly-once --repeat 10 --seed 4'),
       task('chaos-bugs'),
     ],
-    sample: [chaos('mixed --minutes 0.5 --seed 1'), chaos('disaster --seed 3'), chaos('exactly-once --seed 4')],
+    sample: [
+      chaos('mixed --minutes 0.5 --seed 1'),
+      chaos('disaster --seed 3'),
+      chaos('exactly-once --seed 4'),
+    ],
   },
   {
     name: 'package',

@@ -92,7 +92,9 @@ export function findingsOf(found: FoundByRun): Findings {
       toMs: toMs(one),
     })),
     failovers: [...failoversOf(breaks, metadata.flat(), deliveries), ...restoresOf(losses, breaks)],
-    anomalies: [...anomalies, ...(found.pipeline?.anomalies ?? [])].map((anomaly) => reported(anomaly, options.command)),
+    anomalies: [...anomalies, ...(found.pipeline?.anomalies ?? [])].map((anomaly) =>
+      reported(anomaly, options.command),
+    ),
     ...(found.pipeline === undefined ? {} : { pipeline: found.pipeline.figures }),
     readBack: reading?.readBack ?? [],
     timeline: timelineOf(deliveries, startedMs, durationMs),

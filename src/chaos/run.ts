@@ -218,7 +218,8 @@ async function within(ms: number, work: Promise<void>): Promise<void> {
 function endOf(error: unknown): ChaosEnd {
   const text = error instanceof Error ? error.message : String(error)
   if (error instanceof Stopped) return { how: 'interrupted', text }
-  if (error instanceof NotRecovered || error instanceof PipelineStalled) return { how: 'not-recovered', text: sentence(text) }
+  if (error instanceof NotRecovered || error instanceof PipelineStalled)
+    return { how: 'not-recovered', text: sentence(text) }
   return { how: 'broken', text: sentence(text) }
 }
 

@@ -68,6 +68,7 @@ function hintFor(error: ErrorName, { suggest }: Attempt): string | undefined {
       return 'add --if-not-exists to ignore this'
     case 'TOPIC_AUTHORIZATION_FAILED':
     case 'GROUP_AUTHORIZATION_FAILED':
+    case 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED':
     case 'CLUSTER_AUTHORIZATION_FAILED':
       return 'no ACL allows this operation for your principal, or one denies it'
     case 'LEADER_NOT_AVAILABLE':

@@ -18,7 +18,16 @@ export const commands: readonly CommandEntry[] = [
     load: () => import('./commands/dev.ts'),
   },
   { name: 'topic', summary: 'manage topics', load: () => import('./commands/topic.ts') },
-  { name: 'group', summary: 'manage consumer groups', load: () => import('./commands/group.ts') },
+  {
+    name: 'group',
+    summary: 'manage consumer groups and share groups',
+    load: () => import('./commands/group.ts'),
+  },
+  {
+    name: 'transaction',
+    summary: 'list, describe and abort transactions',
+    load: () => import('./commands/transaction.ts'),
+  },
   { name: 'acl', summary: 'manage ACLs', load: () => import('./commands/acl.ts') },
   { name: 'user', summary: 'manage SASL users', load: () => import('./commands/user.ts') },
   {

@@ -8,14 +8,18 @@ import { suggestedAgain } from './suggestion.ts'
 /** `command` is the running command, which has `--yes`. Fails if there is no terminal, or the answer is no. */
 export async function confirm(
   world: Pick<DataWorld, 'ask' | 'environment'>,
-  { question, command }: { readonly question: string; readonly command: Command },
+  {
+    question,
+    command,
+    nothing = 'nothing was deleted',
+  }: { readonly question: string; readonly command: Command; readonly nothing?: string },
 ): Promise<void> {
   if (world.ask === undefined) {
     const line = suggestedAgain(world, command, '--yes')
     throw usage(
-      `nothing was deleted: there is no terminal to ask for confirmation. To confirm, run:\n  ${line}`,
+      `${nothing}: there is no terminal to ask for confirmation. To confirm, run:\n  ${line}`,
     )
   }
   if (await world.ask(`${question} This can't be undone. [y/N] `)) return
-  throw new Failure('nothing was deleted')
+  throw new Failure(nothing)
 }

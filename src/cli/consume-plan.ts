@@ -3,13 +3,16 @@
 import { describeTopics, listTopics } from '../client/admin-topics.ts'
 import type { Cluster, TopicInfo } from '../client/cluster.ts'
 import type { ConsumedRecord } from '../client/consumer.ts'
-import { findOffsets, type StartFrom, type TopicPartition } from '../client/partition-offsets.ts'
+import type { Isolation } from '../client/consumer-options.ts'
+import { offsetsOfLast } from '../client/last-records.ts'
+import type { StartFrom, TopicPartition } from '../client/partition-offsets.ts'
 import { wholeNumber } from '../base/given-values.ts'
 import { type AccessOptions, timeMs, timeoutMsOf } from './cluster-access.ts'
 import type { DataWorld } from './data-world.ts'
 import { Failure, usage } from '../base/failure.ts'
 import { parseTemplate, render } from './record-template.ts'
 import { lineFromRecord } from './record-text.ts'
+import { suggested } from './suggestion.ts'
 
 export interface ConsumeOptions extends AccessOptions {
   readonly regex?: boolean
@@ -18,6 +21,11 @@ export interface ConsumeOptions extends AccessOptions {
   readonly max?: string
   readonly untilEnd?: boolean
   readonly group?: string
+  readonly share?: string
+  readonly exec?: readonly string[]
+  readonly fromBeginning?: boolean
+  readonly uncommitted?: boolean
+  readonly isolationLevel?: Isolation
   readonly json?: boolean
   readonly printKeys?: boolean
   readonly keySeparator?: string
@@ -28,6 +36,18 @@ export interface ConsumeOptions extends AccessOptions {
 /** A place in every partition; `last`: so many records before its end. */
 export type Place = StartFrom | { readonly last: number }
 
+export interface SharePlan {
+  readonly groupId: string
+  /** Undefined: the records are printed. */
+  readonly command:
+    | {
+        readonly program: string
+        readonly args: readonly string[]
+        readonly input: (record: ConsumedRecord) => Uint8Array
+      }
+    | undefined
+}
+
 export interface Plan {
   /** Names; with `regex`, patterns of whole names. */
   readonly topics: readonly string[]
@@ -37,6 +57,8 @@ export interface Plan {
   readonly max: number
   readonly untilEnd: boolean
   readonly group: string | undefined
+  readonly share: SharePlan | undefined
+  readonly isolation: Isolation
   readonly print: (record: ConsumedRecord) => Uint8Array
   readonly quiet: boolean
   readonly timeoutMs: number
@@ -62,10 +84,47 @@ export function planOf(topics: readonly string[], given: ConsumeOptions, world: 
     max: given.max === undefined ? Infinity : wholeNumber(given.max, '--max', 1),
     untilEnd: given.untilEnd === true,
     group,
+    share: shareOf(given, world),
+    isolation:
+      given.uncommitted === true ? 'read_uncommitted' : (given.isolationLevel ?? 'read_committed'),
     print: printerOf(given),
     quiet: given.quiet === true,
     timeoutMs: timeoutMsOf(given),
   }
+}
+
+function shareOf(given: ConsumeOptions, world: DataWorld): SharePlan | undefined {
+  const { share: groupId, exec } = given
+  if (groupId === undefined) {
+    if (exec !== undefined) throw usage('--exec needs --share')
+    return undefined
+  }
+  if (groupId === '') throw usage('--share is empty')
+  if (given.group !== undefined) throw usage('give either --group or --share')
+  if (given.partition !== undefined) {
+    throw usage('--partition cannot be used with --share, because the group assigns the partitions')
+  }
+  const alter = (config: string): string =>
+    suggested(world, given, `group alter --config ${config}`, groupId)
+  if (given.from !== undefined || given.fromBeginning === true) {
+    const earliest = alter('share.auto.offset.reset=earliest')
+    throw usage(
+      `where a share group starts is a config of the group; omit --from, and run ${earliest}`,
+    )
+  }
+  if (given.uncommitted === true || given.isolationLevel !== undefined) {
+    const level = alter(`share.isolation.level=${given.isolationLevel ?? 'read_uncommitted'}`)
+    throw usage(`the isolation level of a share group is a config of the group; run ${level}`)
+  }
+  if (exec === undefined) return { groupId, command: undefined }
+  const [program = '', ...args] = exec
+  if (program === '') throw usage('--exec needs a program')
+  const isFormatted =
+    (given.json ?? given.printKeys ?? given.keySeparator ?? given.format) !== undefined
+  const input = isFormatted
+    ? printerOf(given)
+    : ({ value }: ConsumedRecord) => value ?? new Uint8Array(0)
+  return { groupId, command: { program, args, input } }
 }
 
 function printerOf(given: ConsumeOptions): Plan['print'] {
@@ -153,18 +212,10 @@ export async function startsOf(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
   from: Place,
+  isolation: Isolation = 'read_uncommitted',
 ): Promise<(TopicPartition & { readonly from: StartFrom })[]> {
   if (typeof from !== 'object' || !('last' in from))
     return partitions.map((at) => ({ ...at, from }))
-  const find = (at: 'beginning' | 'end') =>
-    findOffsets(
-      cluster,
-      partitions.map(({ topic, partition }) => ({ topic, partition, at })),
-    )
-  const starts = await find('beginning')
-  const ends = await find('end')
-  return partitions.map((at, i) => ({
-    ...at,
-    from: { offset: Math.max(starts[i]!.offset, ends[i]!.offset - from.last) },
-  }))
+  const offsets = await offsetsOfLast(cluster, partitions, from.last, isolation)
+  return partitions.map((at, i) => ({ ...at, from: { offset: offsets[i]! } }))
 }

@@ -2,6 +2,7 @@
 // time, network.
 
 import type { ClientEnv } from '../client/client-env.ts'
+import type { JobSpec, RunningJob } from '../env/node/run-job.ts'
 import type { SecretReader } from './secret.ts'
 
 export interface DataWorld {
@@ -30,6 +31,8 @@ export interface DataWorld {
   /** Asks for a password, which is not shown; undefined where there is no terminal. */
   readonly askSecret: ((question: string) => Promise<string>) | undefined
   readonly readSecret: SecretReader
+  /** Runs another program, without a shell. */
+  readonly startJob: (spec: JobSpec) => RunningJob
   /** Calls back on Ctrl-C and SIGTERM instead of ending; the returned function undoes that. */
   readonly onStop: (listener: () => void) => () => void
 }
@@ -42,7 +45,7 @@ export interface InputFile {
 }
 
 export interface Output {
-  /** Resolves when more may be written. */
+  /** Resolves when the operating system has taken the bytes, or when `isClosed` has become true. */
   write(text: string | Uint8Array): Promise<void>
   /** The reader went away (`| head`): there is no use in going on, and it is no failure. */
   readonly isClosed: boolean

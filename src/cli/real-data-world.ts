@@ -1,6 +1,7 @@
 // The real world of the commands that talk to a cluster.
 
 import { RepeatableInput } from '../env/node/repeatable-input.ts'
+import { startJob } from '../env/node/run-job.ts'
 import { onSignal } from '../env/node/signals.ts'
 import { NodeClock, NodeRandom, NodeTimers } from '../env/node/node-clock.ts'
 import { DiskError } from '../env/disk.ts'
@@ -53,6 +54,7 @@ export function realDataWorld(): DataWorld {
     ask: terminalAsk(),
     askSecret: terminalAskSecret(),
     readSecret: readSecretFile,
+    startJob,
     onStop: (listener) => onSignal(['SIGINT', 'SIGTERM', 'SIGHUP'], listener),
   })
 }
@@ -77,16 +79,13 @@ class StandardInput {
 class StreamOutput implements Output {
   readonly #stream: NodeJS.WriteStream
   #closed = false
-  #wake: (() => void) | undefined
 
   constructor(stream: NodeJS.WriteStream) {
     this.#stream = stream
     stream.on('error', (error: NodeJS.ErrnoException) => {
       if (error.code !== 'EPIPE') throw error
       this.#closed = true
-      this.#wake?.()
     })
-    stream.on('drain', () => this.#wake?.())
   }
 
   get isClosed(): boolean {
@@ -94,12 +93,13 @@ class StreamOutput implements Output {
   }
 
   write(text: string | Uint8Array): Promise<void> {
-    if (this.#closed || this.#stream.write(text)) return Promise.resolve()
+    if (this.#closed) return Promise.resolve()
     return new Promise((resolve) => {
-      this.#wake = () => {
-        this.#wake = undefined
+      this.#stream.write(text, (error) => {
+        // The `error` event comes later, and a consumer must not commit or accept these records meanwhile.
+        if (error !== null && error !== undefined) this.#closed = true
         resolve()
-      }
+      })
     })
   }
 }

@@ -8,7 +8,7 @@ import { Coordinator } from './coordinator.ts'
 import { type DescribedGroup, describeGroupsAt } from './group-descriptions.ts'
 import { groupsOfNode, isComplete, type ListedGroup } from './group-list.ts'
 import { fetchCommitted } from './group-offsets.ts'
-import { findOffsets, keyOf, type TopicPartition } from './partition-offsets.ts'
+import { findOffsets, keyOf, lagBehind, type TopicPartition } from './partition-offsets.ts'
 import { retrying } from './retrying.ts'
 
 export interface GroupProgress extends TopicPartition {
@@ -16,6 +16,8 @@ export interface GroupProgress extends TopicPartition {
   readonly committed: number | null
   /** The partition's high watermark; null where the partition is gone. */
   readonly end: number | null
+  /** Without markers and aborted records; null if either offset is null. */
+  readonly lag: number | null
 }
 
 /** Of every node, sorted by id. While a coordinator moves it asks again, so that none is missing. */
@@ -65,16 +67,20 @@ export async function groupProgress(
   const existing = await existingOf(cluster, [...all.values()])
   const ends = await findOffsets(
     cluster,
-    existing.map(({ topic, partition }) => ({ topic, partition, at: 'end' })),
-  )
-  const endOf = new Map(ends.map((end) => [keyOf(end), end.offset]))
-  return [...all]
-    .map(([key, { topic, partition }]) => ({
+    existing.map(({ topic, partition }) => ({
       topic,
       partition,
-      committed: offsetOf.get(key) ?? null,
-      end: endOf.get(key) ?? null,
-    }))
+      at: 'end',
+      lagFrom: offsetOf.get(keyOf({ topic, partition })),
+    })),
+  )
+  const endOf = new Map(ends.map((end) => [keyOf(end), end]))
+  return [...all]
+    .map(([key, { topic, partition }]) => {
+      const [offset = null, end] = [offsetOf.get(key), endOf.get(key)]
+      const lag = offset === null || end === undefined ? null : lagBehind(end, offset)
+      return { topic, partition, committed: offset, end: end?.offset ?? null, lag }
+    })
     .toSorted(byPlace)
 }
 

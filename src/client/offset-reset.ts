@@ -1,8 +1,7 @@
 // Where a group would stand in partitions after it was set back or forward. Nothing is committed here.
 
 import type { Cluster } from './cluster.ts'
-import { Coordinator } from './coordinator.ts'
-import { fetchCommitted } from './group-offsets.ts'
+import type { CommittedOffset } from './group-offsets.ts'
 import { findOffsets, keyOf, type TopicPartition } from './partition-offsets.ts'
 
 /** The first record that is there, the end, an offset, the first record at or after a time, or so many records on (or back). */
@@ -24,13 +23,10 @@ export interface PlannedOffset extends TopicPartition {
 /** In the order of `partitions`, which must exist. Throws KafkaError, RequestError. */
 export async function planReset(
   cluster: Cluster,
-  groupId: string,
+  committed: readonly CommittedOffset[],
   partitions: readonly TopicPartition[],
   to: ResetTo,
 ): Promise<PlannedOffset[]> {
-  const coordinator = new Coordinator(cluster, groupId)
-  const timeoutMs = cluster.requestTimeoutMs
-  const committed = await fetchCommitted(coordinator, groupId, partitions, timeoutMs)
   const offsetOf = new Map(committed.map((one) => [keyOf(one), one.offset]))
   type At = Parameters<typeof findOffsets>[1][number]['at']
   const offsetsAt = async (at: At): Promise<readonly number[]> => {

@@ -25,6 +25,8 @@ export interface FoundOffset extends TopicPartition {
   readonly offset: number
   /** Of the record found by time; otherwise -1. */
   readonly timestampMs: number
+  /** How many offsets from `lagFrom` up to `offset` are neither markers nor aborted records; -1 if not asked or not told. */
+  readonly lag: number
 }
 
 /** As timestamps of `askOffsets`: where the log ends, and where it begins. */
@@ -36,7 +38,10 @@ const EARLIEST_LOCAL = -4
 /** `local`: the first offset on the disk of the leader. */
 type OffsetPlace = 'beginning' | 'local' | 'end' | { readonly timestampMs: number }
 
-type Wanted = TopicPartition & { readonly timestamp: number }
+type Wanted = TopicPartition & { readonly timestamp: number; readonly lagFrom?: number | undefined }
+
+/** `lagFrom` is a tagged field. */
+const LAG_SINCE = 6
 
 /**
  * The offsets in the order asked; transient failures are tried again within `timeoutMs`. Under `read_committed` the end is the last
@@ -46,6 +51,8 @@ export async function findOffsets(
   cluster: Cluster,
   partitions: readonly (TopicPartition & {
     readonly at: OffsetPlace
+    /** With `end`: also ask for the lag of a reader at this offset. */
+    readonly lagFrom?: number | undefined
   })[],
   timeoutMs = cluster.requestTimeoutMs,
   isolation: Isolation = 'read_uncommitted',
@@ -54,7 +61,12 @@ export async function findOffsets(
   await retrying(cluster, { timeoutMs }, async () => {
     const missing = partitions
       .filter((wanted) => !found.has(keyOf(wanted)))
-      .map(({ topic, partition, at }) => ({ topic, partition, timestamp: timestampOf(at) }))
+      .map(({ topic, partition, at, lagFrom }) => ({
+        topic,
+        partition,
+        timestamp: timestampOf(at),
+        lagFrom,
+      }))
     const groups = await byLeader(cluster, missing)
     for (const [node, wanted] of groups) {
       for (const offset of await ask(cluster, node, wanted, isolation))
@@ -66,6 +78,11 @@ export async function findOffsets(
     if (offset === undefined) throw new Error(`no offset for ${keyOf(wanted)}`)
     return offset
   })
+}
+
+/** The lag of a reader at `position`. Where the broker does not tell it, markers and aborted records count. */
+export function lagBehind(end: Pick<FoundOffset, 'offset' | 'lag'>, position: number): number {
+  return end.lag >= 0 ? end.lag : Math.max(0, end.offset - position)
 }
 
 export function keyOf({ topic, partition }: TopicPartition): string {
@@ -119,28 +136,30 @@ async function ask(
 export async function askOffsets(
   cluster: Cluster,
   node: NetAddress,
-  wanted: readonly (TopicPartition & { readonly timestamp: number })[],
+  wanted: readonly Wanted[],
   isolation: Isolation = 'read_uncommitted',
 ): Promise<(FoundOffset & { readonly errorCode: number })[]> {
   const connection = await cluster.connectionTo(node)
-  const answer = await connection.request(listOffsets, () => ({
+  const answer = await connection.request(listOffsets, (version) => ({
     replicaId: -1,
     isolationLevel: ISOLATION_CODES[isolation],
     topics: byTopic(wanted).map(([name, partitions]) => ({
       name,
-      partitions: partitions.map(({ partition, timestamp }) => ({
+      partitions: partitions.map(({ partition, timestamp, lagFrom = -1 }) => ({
         partitionIndex: partition,
         timestamp,
+        lagFrom: version < LAG_SINCE ? -1 : lagFrom,
       })),
     })),
   }))
   return answer.topics.flatMap(({ name, partitions }) =>
-    partitions.map(({ partitionIndex, errorCode, offset, timestamp }) => ({
+    partitions.map(({ partitionIndex, errorCode, offset, timestamp, lag }) => ({
       topic: name,
       partition: partitionIndex,
       errorCode,
       offset,
       timestampMs: timestamp,
+      lag,
     })),
   )
 }

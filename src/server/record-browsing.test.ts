@@ -6,6 +6,9 @@ import { BATCH_PARTS_MAX } from '../admin/api/operations/records.ts'
 import { ApiCaller } from '../admin/testing/call-api.ts'
 import { RawClient } from '../broker/testing/raw-client.ts'
 import { produce } from '../broker/testing/requests.ts'
+import { parseAddresses } from '../base/given-values.ts'
+import { Cluster } from '../client/cluster.ts'
+import { TransactionalProducer } from '../client/transactions/transactional-producer.ts'
 import { nodeEnv } from '../env/node/node-env.ts'
 import { buildBatch } from '../records/build.ts'
 import { Chronik } from './chronik.ts'
@@ -18,7 +21,7 @@ const RECORDS = 12
 before(async () => {
   node = await Chronik.start({
     http: { host: '127.0.0.1', port: 0 },
-    config: { 'offsets.topic.num.partitions': '1' },
+    config: { 'offsets.topic.num.partitions': '1', 'transaction.state.log.num.partitions': '1' },
   })
   api = new ApiCaller(node.http)
   await api.call('createTopic', { body: { name: 'orders', partitions: 2 } })
@@ -105,4 +108,24 @@ test('small batches with very many headers end a scan, or are refused', async ()
   assert.equal(scanned, 2)
   const { status, code } = await api.refused('records', { params, query: { offset: 3 } })
   assert.deepEqual([status, code], [413, 'RECORD_LIST_TOO_LARGE'])
+})
+
+test('only committed records are returned, unless the request asks for all', async (context) => {
+  const topic = 'ledger'
+  await api.call('createTopic', { body: { name: topic, partitions: 1 } })
+  const client = new Cluster(nodeEnv(), { bootstrap: parseAddresses(node.bootstrap, 'the node') })
+  context.after(() => client.close())
+  const producer = new TransactionalProducer(client, { transactionalId: topic })
+  await producer.init()
+  for (const end of ['abort', 'commit', undefined] as const) {
+    await producer.begin()
+    await producer.send({ topic, key: null, value: null })
+    if (end !== undefined) await producer[end]()
+  }
+  const read = async (query: Readonly<Record<string, string>>): Promise<unknown> => {
+    const { records, atEnd } = await api.call('records', { params: { name: topic }, query })
+    return [records.map(({ offset }) => offset), atEnd]
+  }
+  assert.deepEqual(await read({}), [[2], true])
+  assert.deepEqual(await read({ isolation: 'read_uncommitted' }), [[0, 2, 4], true])
 })

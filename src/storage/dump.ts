@@ -21,12 +21,16 @@ import {
   producerEpochAt,
   producerIdAt,
   recordCountAt,
+  isControlAt,
+  isTransactionalAt,
 } from '../records/batch-header.ts'
+import { markerAt } from '../records/markers.ts'
 import { decodeCheckpoint } from './checkpoint.ts'
 import { decodeSlotHead, FRAME_MAGIC, SLOT_HEAD_BYTES } from './journal-frame.ts'
 import { readFrameAt, type ReadRecord } from './journal-reader.ts'
 import type { LogState } from './log-state.ts'
 import { OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES } from './segment-index.ts'
+import { TXNINDEX_ENTRY_BYTES, txnIndexEntryAt } from './txnindex-format.ts'
 
 /** One line per batch of a `.log` file, and one for the first bytes that are no batch. */
 export function* dumpSegment(bytes: Uint8Array): Generator<string> {
@@ -47,10 +51,31 @@ export function* dumpSegment(bytes: Uint8Array): Generator<string> {
       `sequence ${baseSequenceAt(bytes, at)}`,
       `attributes 0x${attributesAt(bytes, at).toString(16)}`,
       `crc ${hex(crcAt(bytes, at))} ${valid ? 'ok' : 'WRONG'}`,
+      ...transactionPart(bytes, at),
     ].join('  ')
     at += size
   }
   if (at < bytes.length) yield `position ${at}  ${bytes.length - at} bytes that are no whole batch`
+}
+
+function transactionPart(bytes: Uint8Array, at: number): string[] {
+  const marker = markerAt(bytes, at)
+  if (marker !== undefined) {
+    const outcome = marker.committed ? 'COMMIT' : 'ABORT'
+    return [`${outcome} marker`, `coordinator epoch ${marker.coordinatorEpoch}`]
+  }
+  if (isControlAt(bytes, at)) return ['control']
+  return isTransactionalAt(bytes, at) ? ['transactional'] : []
+}
+
+/** One line per aborted transaction of a `.txnindex` file. */
+export function* dumpAbortedIndex(bytes: Uint8Array): Generator<string> {
+  for (let at = 0; at + TXNINDEX_ENTRY_BYTES <= bytes.length; at += TXNINDEX_ENTRY_BYTES) {
+    const { producerId, firstOffset, lastOffset, lastStableOffset } = txnIndexEntryAt(bytes, at)
+    yield `aborted  producer ${producerId}  offsets ${firstOffset}..${lastOffset}  last stable offset ${lastStableOffset}`
+  }
+  const rest = bytes.length % TXNINDEX_ENTRY_BYTES
+  if (rest > 0) yield `position ${bytes.length - rest}  ${rest} bytes that are no whole entry`
 }
 
 /** One line per entry of an `.index` file; `baseOffset` is that of the segment. */

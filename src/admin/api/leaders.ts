@@ -2,6 +2,7 @@
 
 import type { BrokerConnection } from '../../client/connection.ts'
 import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
+import { type Isolation, ISOLATION_CODES } from '../../client/consumer-options.ts'
 import { byTopic, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
 import type { Timers } from '../../env/env.ts'
 import { Turns } from '../../env/turns.ts'
@@ -22,7 +23,7 @@ const EARLIEST_LOCAL = -4
 
 export interface PartitionExtent {
   readonly logStart: number
-  /** The high watermark. */
+  /** The high watermark; under `read_committed`, the last stable offset. */
   readonly end: number
 }
 
@@ -53,10 +54,11 @@ function countOf({ admin }: Here, topic: string): number {
 export async function extentsOf(
   here: Here,
   partitions: readonly TopicPartition[],
+  isolation: Isolation = 'read_uncommitted',
 ): Promise<ByPartition<PartitionExtent>> {
   const [starts, ends] = await Promise.all([
     offsetsAt(here, partitions, EARLIEST),
-    offsetsAt(here, partitions, LATEST),
+    offsetsAt(here, partitions, LATEST, isolation),
   ])
   const extents = new Map<string, PartitionExtent>()
   for await (const [key, end] of new Turns(here.timers).each(ends)) {
@@ -86,11 +88,12 @@ export function offsetsAt(
   here: Here,
   partitions: readonly TopicPartition[],
   timestampMs: number,
+  isolation: Isolation = 'read_uncommitted',
 ): Promise<ByPartition<number>> {
   return askLeaders(here, partitions, async (connection, led) => {
     const answer = await connection.request(listOffsets, () => ({
       replicaId: -1,
-      isolationLevel: 0,
+      isolationLevel: ISOLATION_CODES[isolation],
       topics: byTopic(led).map(([name, list]) => ({
         name,
         partitions: list.map(({ partition }) => ({

@@ -1,8 +1,10 @@
 // Looks through partitions of a topic for records, from given offsets on, until enough are found, everything was looked at, or
 // the request's share of bytes and time is used up. Where it stopped is part of the result, so that the next request goes on there.
 
+import { AbortedFilter } from '../../client/aborted-filter.ts'
+import type { Isolation } from '../../client/consumer-options.ts'
 import { keyOf } from '../../client/partition-offsets.ts'
-import { fetchBatches, recordsFrom } from '../../client/fetch-request.ts'
+import { fetchBatches, type FetchedBatches, recordsFrom } from '../../client/fetch-request.ts'
 import { RequestError } from '../../client/client-error.ts'
 import { Heap } from '../../base/heap.ts'
 import { STEP_BYTES, Turns } from '../../env/turns.ts'
@@ -25,6 +27,7 @@ export interface Found extends LogRecord {
 export interface ScanRequest {
   readonly topic: string
   readonly partitions: readonly ScanRange[]
+  readonly isolation: Isolation
   readonly limit: number
   /** The last ones that are found rather than the first. */
   readonly newest: boolean
@@ -212,6 +215,7 @@ class Scan {
       leaderEpoch: -1,
     }))
     const options = {
+      isolation: this.#request.isolation,
       fetchWaitMs: 0,
       fetchBytesMin: 0,
       fetchBytesMax: FETCH_BYTES_MAX,
@@ -222,7 +226,7 @@ class Scan {
       let came = false
       for (const one of partitions) {
         const answer = answers.get(keyOf({ topic, partition: one.partition }))
-        if (answer?.errorCode === 0 && (await this.#read(one, answer.bytes))) came = true
+        if (answer?.errorCode === 0 && (await this.#read(one, answer))) came = true
       }
       return came
     } catch (error) {
@@ -231,7 +235,8 @@ class Scan {
     }
   }
 
-  async #read(progress: Progress, bytes: Uint8Array): Promise<boolean> {
+  async #read(progress: Progress, { bytes, aborted }: FetchedBatches): Promise<boolean> {
+    const filter = new AbortedFilter(aborted)
     this.#bytesLeft -= bytes.length
     if (bytes.length > 0 && !this.#request.onRead(bytes.length)) this.#bytesLeft = 0
     let came = false
@@ -246,6 +251,7 @@ class Scan {
         progress.position,
         true,
         BATCH_PARTS_MAX,
+        filter,
       )
       for await (const record of this.#turns.each(records)) {
         if (record.offset >= progress.to) break

@@ -82,7 +82,7 @@ async function transact(records: readonly ConsumedRecord[], doomed: boolean): Pr
 async function work(): Promise<never> {
   await settled(() => producer.init())
   process.stdout.write('ready\n')
-  for (let transactions = 0; ; ) {
+  for (let transactions = 0; ;) {
     const records = await consumer.poll(POLL_MS).catch((error: unknown) => {
       if (!isTransient(error)) throw error
       return []

@@ -78,7 +78,9 @@ export class Pipeline {
     const { options, bootstrap, stopping } = this.#parts
     const { topic: input, partitions, replicas: replicationFactor } = options
     const [groupId, output] = [this.#groupId, this.#output]
-    await stopping.before(createTopic(this.#cluster, { name: output, partitions, replicationFactor }))
+    await stopping.before(
+      createTopic(this.#cluster, { name: output, partitions, replicationFactor }),
+    )
     this.#follower = new OutputReader(this.#cluster, this.#partitionsOf(output))
     this.#workers = new PipelineWorkers(
       PROTOCOLS.map((protocol, i) => ({

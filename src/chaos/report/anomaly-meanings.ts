@@ -31,8 +31,11 @@ export const anomalyMeanings: { readonly [Name in AnomalyName]: string } = {
   'topic-resurrected': 'A deleted topic reappeared.',
   'producer-id-reused':
     'Two producers were assigned the same producer id, so records of one may be dropped as duplicates.',
-  'output-missing': 'A transactional pipeline committed the offset of an input record, but its output is missing.',
-  'output-duplicate': 'A transactional pipeline has several committed outputs for one input record.',
+  'output-missing':
+    'A transactional pipeline committed the offset of an input record, but its output is missing.',
+  'output-duplicate':
+    'A transactional pipeline has several committed outputs for one input record.',
   'output-aborted': 'A read_committed consumer received a record of an aborted transaction.',
-  'output-phantom': 'The output of a transactional pipeline has a record that matches no input record.',
+  'output-phantom':
+    'The output of a transactional pipeline has a record that matches no input record.',
 }

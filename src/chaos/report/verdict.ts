@@ -80,7 +80,8 @@ function doubtOf(findings: Findings): Reason | undefined {
       : 'Interrupted before the log was read back.'
     return { headline, sentences: interruption(findings, end.text) }
   }
-  if (!isProven(findings)) return { headline: 'Not proven: the log was not read back.', sentences: [] }
+  if (!isProven(findings))
+    return { headline: 'Not proven: the log was not read back.', sentences: [] }
   if (findings.pipeline?.checked !== null) return undefined
   return { headline: 'Not proven: the output was not checked.', sentences: [] }
 }
@@ -97,7 +98,12 @@ export function isProven({ totals, readBack }: Findings): boolean {
 }
 
 function whatIsKnown(findings: Findings): string[] {
-  return [ofAcknowledged(findings), ...ofOthers(findings), ...ofReaders(findings), ...ofPipeline(findings)]
+  return [
+    ofAcknowledged(findings),
+    ...ofOthers(findings),
+    ...ofReaders(findings),
+    ...ofPipeline(findings),
+  ]
 }
 
 function ofPipeline({ pipeline, anomalies }: Findings): string[] {
@@ -108,7 +114,10 @@ function ofPipeline({ pipeline, anomalies }: Findings): string[] {
     `${count(workersKilled, 'worker')} ${be(workersKilled)} killed and ${grouped(zombies)} returned as a zombie.`
   if (checked === null) return [work]
   const exactly = anomalies.length === 0 ? ', exactly one for each' : ''
-  return [work, `It turned ${count(checked.inputs, 'input record')} into ${count(checked.outputs, 'output record')}${exactly}.`]
+  return [
+    work,
+    `It turned ${count(checked.inputs, 'input record')} into ${count(checked.outputs, 'output record')}${exactly}.`,
+  ]
 }
 
 function ofAcknowledged(findings: Findings): string {

@@ -79,3 +79,18 @@ test('a name that is probably a mistake is added with a warning', async () => {
   assert.match(said, /warning: the principal is User:User:carol/)
   assert.match(said, /warning: \* in billing\* is not a wildcard/)
 })
+
+test('--producer and --consumer add what a transactional client needs', async () => {
+  await run('acl add -u eos --producer --topic out --transactional-id app --group app')
+  await run('acl add -u eos --consumer --topic in --group app')
+  const { out } = await run('acl list --user eos --json')
+  const grants = out
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line) as Record<string, string>)
+  assert.deepEqual(
+    grants.map(({ operation, resource, name }) => `${operation} ${resource} ${name}`),
+    ['read group app', 'read topic in', 'write topic out', 'write transactionalId app'],
+  )
+  assert.equal((await run('acl add -u eos --producer --topic out --allow read')).code, 2)
+})

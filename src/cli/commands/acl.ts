@@ -15,6 +15,7 @@ import {
 } from '../../security/access-rule.ts'
 import { EVERY_RULE } from '../../security/access-rules.ts'
 import { principalText, TOKEN_BEARER } from '../../security/principal.ts'
+import { AclOperation, AclResource } from '../../security/rights.ts'
 import { plural } from '../amounts.ts'
 import { type AccessOptions, withAccess, withCluster } from '../cluster-access.ts'
 import { confirm } from '../confirm.ts'
@@ -24,6 +25,7 @@ import { realDataWorld } from '../real-data-world.ts'
 import {
   checkNewAcls,
   patternOf,
+  patternsOf,
   type PermissionOptions,
   permissionsOf,
   principalOf,
@@ -36,12 +38,15 @@ interface GivenRule extends AccessOptions, ResourceOptions, PermissionOptions {
   readonly user?: string
   readonly token?: boolean
   readonly host?: string
+  readonly producer?: boolean
+  readonly consumer?: boolean
 }
 
 const EXAMPLES = `
 Examples:
   chronik acl add --user alice --allow read,write --topic orders
   chronik acl add --user alice --allow read --group billing- --prefix
+  chronik acl add --user alice --producer --topic invoices --transactional-id billing-0
   chronik acl list --topic orders
   chronik acl remove --user alice`
 
@@ -72,23 +77,65 @@ function withRule(command: Command): Command {
 
 function add(world: () => DataWorld): Command {
   return withRule(new Command('add'))
-    .description('Adds one ACL for each operation.')
+    .description('Adds one ACL for each operation, or the ACLs that a producer or consumer needs.')
+    .option(
+      '--producer',
+      'allow write on --topic and --transactional-id, and read on a --group whose offsets it commits',
+    )
+    .option('--consumer', 'allow read on --topic and --group')
     .addHelpText('after', `\nOperations: ${Object.keys(RULE_OPERATIONS).join(', ')}`)
     .action(async (given: GivenRule) => {
-      const pattern = patternOf(given)
-      if (pattern === undefined) {
-        throw usage('give the resource: --topic, --group, --transactional-id or --cluster')
-      }
+      const grants =
+        given.producer === true || given.consumer === true ? roleGrants(given) : listedGrants(given)
       const principal = whomOf(given)
       if (principal === null) throw usage('give the principal: --user or --token')
       const about = { principal, host: given.host ?? WILDCARD }
-      const rules = permissionsOf(given).map((one) => ({ ...pattern, ...about, ...one }))
+      const rules = grants.map((one) => ({ ...about, ...one }))
       if (rules.length === 0) throw usage('give the operations: --allow or --deny')
       const here = world()
       checkNewAcls(rules, (text) => here.say(text))
       await withCluster(here, given, (cluster) => addAccessRules(cluster, rules))
       here.say(`added ${plural(rules.length, 'ACL')}`)
     })
+}
+
+type Grant = Omit<AccessRule, 'principal' | 'host'>
+
+function listedGrants(given: GivenRule): Grant[] {
+  const pattern = patternOf(given)
+  if (pattern === undefined) {
+    throw usage('give the resource: --topic, --group, --transactional-id or --cluster')
+  }
+  return permissionsOf(given).map((one) => ({ ...pattern, ...one }))
+}
+
+/** Read and Write imply Describe, and Write on a topic implies IdempotentWrite. */
+function roleGrants(given: GivenRule): Grant[] {
+  const { producer = false, consumer = false, topic, group, transactionalId } = given
+  if ((given.allow ?? given.deny ?? given.cluster) !== undefined) {
+    throw usage('--producer and --consumer cannot be used with --allow, --deny or --cluster')
+  }
+  if (topic === undefined) throw usage('give the topic: --topic')
+  if (consumer && group === undefined) throw usage('--consumer needs --group')
+  if (!producer && transactionalId !== undefined) throw usage('--transactional-id needs --producer')
+  if (!consumer && group !== undefined && transactionalId === undefined) {
+    throw usage(
+      'a producer uses a --group only in transactions; add --transactional-id or --consumer',
+    )
+  }
+  const { read, write } = AclOperation
+  const operations = new Map<number, readonly number[]>([
+    [AclResource.topic, [...(consumer ? [read] : []), ...(producer ? [write] : [])]],
+    [AclResource.group, [read]],
+    [AclResource.transactionalId, [write]],
+  ])
+  return patternsOf(given).flatMap((pattern) =>
+    (operations.get(pattern.resourceType) ?? []).map((operation) => ({
+      ...pattern,
+      operation,
+      permission: Permission.allow,
+    })),
+  )
 }
 
 function list(world: () => DataWorld): Command {

@@ -1,6 +1,6 @@
 // `chronik consume`: prints the records of a topic.
 
-import { Command, Option } from 'commander'
+import { Command, Option, type ParseOptionsResult } from 'commander'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { Consumer, type ConsumedRecord } from '../../client/consumer.ts'
@@ -8,6 +8,7 @@ import { GroupConsumer } from '../../client/group-consumer.ts'
 import { findOffsets, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
 import { collect, withAccess, withCluster } from '../cluster-access.ts'
 import { type ConsumeOptions, partitionsOf, type Plan, planOf, startsOf } from '../consume-plan.ts'
+import { REJECT_EXIT_CODE, ShareWorker } from '../consume/share-worker.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import type { DataWorld } from '../data-world.ts'
 import { Failure } from '../../base/failure.ts'
@@ -20,7 +21,13 @@ import { REPEAT_MS } from '../../env/node/signals.ts'
 const helpEnd = `
 Prints one value per line until you press Ctrl-C. --json prints whole records, in the format that "chronik produce --json" reads.
 With --group, the command joins that consumer group and resumes from its committed offsets; --from then applies only to partitions
-that have no committed offset.
+that have no committed offset. Records of aborted transactions are skipped, and an open transaction is waited for.
+
+With --share, the command is a worker of a queue: the members of the share group divide the records among themselves, and a record is
+accepted once it is printed. --exec runs a program for each record instead, with the value on its standard input (or the line that
+--json or --format gives), and RECORD_TOPIC, RECORD_PARTITION, RECORD_OFFSET, RECORD_TIMESTAMP and RECORD_DELIVERY_COUNT in its
+environment. Exit code 0 accepts the record, ${REJECT_EXIT_CODE} rejects it for good, and any other releases it for another attempt.
+The record's lock is renewed while the program runs. Put --exec last, followed by -- if the program has options.
 
 Dates are in local time unless they include a time zone: 2026-01-31, "2026-01-31 12:00", 2026-01-31T12:00:00Z, yesterday, now, -1h.
 A bare number is an offset. For Unix time in seconds (10 digits) or milliseconds (13 digits), write timestamp:1769860800.
@@ -34,7 +41,8 @@ Examples:
   chronik consume orders --from -1h --until-end
   chronik consume orders payments --from -10 --format '%d %t %k %v\\n'
   chronik consume orders --from end --json | jq .value
-  chronik consume orders --group billing --max 100`
+  chronik consume orders --group billing --max 100
+  chronik consume jobs --share workers --exec -- ./resize.sh --width 800`
 
 const POLL_MS = 200
 const COMMIT_MS = 1000
@@ -49,8 +57,18 @@ interface Source {
   close(): Promise<void>
 }
 
+/** Commander would take the words after `--` for topics. */
+class ConsumeCommand extends Command {
+  override parseOptions(args: string[]): ParseOptionsResult {
+    const dashes = args.indexOf('--')
+    if (args[dashes - 1] !== '--exec') return super.parseOptions(args)
+    this.setOptionValueWithSource('exec', args.slice(dashes + 1), 'cli')
+    return super.parseOptions(args.slice(0, dashes - 1))
+  }
+}
+
 export function command(world: () => DataWorld = realDataWorld): Command {
-  return withAccess(withTarget(new Command('consume'), 'topic', { many: true }))
+  return withAccess(withTarget(new ConsumeCommand('consume'), 'topic', { many: true }))
     .description('Prints the records of a topic.')
     .option('-r, --regex', 'treat the topics as regular expressions that must match the whole name')
     .option(
@@ -61,8 +79,23 @@ export function command(world: () => DataWorld = realDataWorld): Command {
     .option('-p, --partition <number>', 'read only this partition; may be repeated', collect)
     .option('-n, --max <count>', 'stop after this many records; also --max-messages')
     .addOption(alias('--max-messages <count>', 'max'))
-    .option('-e, --until-end', 'stop at the current end offsets')
+    .option(
+      '-e, --until-end',
+      'stop at the last stable offsets; with --share, once the queue is empty',
+    )
     .option('-g, --group <name>', 'read as a member of this group, and commit what was printed')
+    .option('--share <group>', 'work as a member of this share group, and accept what was printed')
+    .option('--exec <command...>', 'with --share: run this program for each record')
+    .option(
+      '--uncommitted',
+      'also read open and aborted transactions; also --isolation-level read_uncommitted',
+    )
+    .addOption(
+      new Option('--isolation-level <level>')
+        .choices(['read_committed', 'read_uncommitted'])
+        .conflicts('uncommitted')
+        .hideHelp(),
+    )
     .option('--json', 'print JSON lines')
     .option('-K, --print-keys', 'print the key before the value')
     .option('-k, --key-separator <text>', 'separator between key and value (default: a tab)')
@@ -78,8 +111,22 @@ export function command(world: () => DataWorld = realDataWorld): Command {
       }
       await withCluster(here, given, async (cluster) => {
         const partitions = await partitionsOf(cluster, plan, suggested(here, given, 'topic list'))
+        const { share } = plan
+        if (share !== undefined) {
+          const reset = 'group reset-offsets --all-topics --to-earliest --execute'
+          const startEarliest = suggested(here, given, reset, share.groupId)
+          return new ShareWorker({
+            world: here,
+            cluster,
+            plan,
+            share,
+            partitions,
+            startEarliest,
+          }).run()
+        }
         try {
-          await consume(here, cluster, plan, partitions)
+          const ends = await endsOf(here, cluster, { plan, given }, partitions)
+          await consume(here, cluster, plan, partitions, ends)
         } catch (error) {
           if (!(error instanceof KafkaError) || error.error !== 'OFFSET_OUT_OF_RANGE') throw error
           const [topic = '', other] = topicsOf(partitions)
@@ -97,19 +144,38 @@ export function command(world: () => DataWorld = realDataWorld): Command {
     })
 }
 
+/** Where --until-end stops, by `keyOf`. Says so if an open transaction hides later records. */
+async function endsOf(
+  world: DataWorld,
+  cluster: Cluster,
+  { plan, given }: { readonly plan: Plan; readonly given: ConsumeOptions },
+  partitions: readonly TopicPartition[],
+): Promise<ReadonlyMap<string, number>> {
+  if (!plan.untilEnd) return new Map()
+  const wanted = partitions.map((one) => ({ ...one, at: 'end' as const }))
+  const highWatermarks = await findOffsets(cluster, wanted)
+  const ends =
+    plan.isolation === 'read_committed'
+      ? await findOffsets(cluster, wanted, cluster.requestTimeoutMs, plan.isolation)
+      : highWatermarks
+  const [held, ...others] = ends.filter(({ offset }, i) => offset < highWatermarks[i]!.offset)
+  if (held !== undefined && !plan.quiet) {
+    const more = others.length > 0 ? ` and in ${plural(others.length, 'other partition')}` : ''
+    world.say(
+      `stopping at an open transaction in ${held.topic}-${held.partition} at offset ${held.offset}${more} ` +
+        `(${suggested(world, given, 'transaction list')} shows it; --uncommitted reads on)`,
+    )
+  }
+  return new Map(ends.map((end) => [keyOf(end), end.offset]))
+}
+
 async function consume(
   world: DataWorld,
   cluster: Cluster,
   plan: Plan,
   partitions: readonly TopicPartition[],
+  endOf: ReadonlyMap<string, number>,
 ): Promise<void> {
-  const ends = plan.untilEnd
-    ? await findOffsets(
-        cluster,
-        partitions.map((p) => ({ ...p, at: 'end' as const })),
-      )
-    : []
-  const endOf = new Map(ends.map((end) => [keyOf(end), end.offset]))
   const source =
     plan.group === undefined
       ? await alone(cluster, plan, partitions)
@@ -229,8 +295,8 @@ async function alone(
   plan: Plan,
   partitions: readonly TopicPartition[],
 ): Promise<Source> {
-  const consumer = new Consumer(cluster)
-  consumer.assign(await startsOf(cluster, partitions, plan.from))
+  const consumer = new Consumer(cluster, { isolation: plan.isolation })
+  consumer.assign(await startsOf(cluster, partitions, plan.from, plan.isolation))
   return {
     poll: (waitMs) => consumer.poll(waitMs),
     assigned: () => partitions.map((p) => ({ ...p, position: consumer.position(p) })),
@@ -254,6 +320,7 @@ function inGroup(
     topics: topicsOf(partitions),
     startAt: plan.from === 'end' ? 'end' : 'beginning',
     autoCommitMs: undefined,
+    consumer: { isolation: plan.isolation },
   })
   const { clock } = world.env
   let nextCommitMs = clock.monotonicMs() + COMMIT_MS

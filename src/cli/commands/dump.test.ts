@@ -17,6 +17,7 @@ import { asLeaderEpoch, asLogId } from '../../base/brand.ts'
 import { nodeEnv } from '../../env/node/node-env.ts'
 import { stampBatches, summarizeBatches } from '../../records/batch-header.ts'
 import { buildBatch } from '../../records/build.ts'
+import { buildMarker } from '../../records/markers.ts'
 import { Chronik } from '../../server/chronik.ts'
 import { openStore } from '../../storage/open-store.ts'
 import { Failure } from '../../base/failure.ts'
@@ -118,4 +119,15 @@ describe('dump', () => {
     await assert.rejects(dump(join(data, 'logs')), /holds no segment/)
     await assert.rejects(dump(join(data, 'chronik.json')), /unrecognized file name/)
   })
+})
+
+test('markers and aborted transactions are shown', async () => {
+  const marker = { producerId: 7, producerEpoch: 2, committed: false, coordinatorEpoch: 3 }
+  writeFileSync(join(folder, '0.log'), buildMarker(marker, 5))
+  assert.match(await dump('0.log'), /producer 7\/2 .* ABORT marker {2}coordinator epoch 3\n$/)
+  assert.match(await dump('--records', '0.log'), /"offset":0,.*"marker":"abort","producerId":7/)
+  const entry = Buffer.alloc(34)
+  for (const [i, value] of [7n, 10n, 12n, 13n].entries()) entry.writeBigInt64BE(value, 2 + 8 * i)
+  writeFileSync(join(folder, '0.txnindex'), entry)
+  assert.match(await dump('0.txnindex'), /producer 7 {2}offsets 10\.\.12 {2}last stable offset 13/)
 })

@@ -6,9 +6,12 @@ import { METADATA_TOPIC } from '../../controller/metadata-image.ts'
 import { isSecretRecord } from '../../controller/metadata-records.ts'
 import { DiskError, type Disk } from '../../env/disk.ts'
 import { NodeDisk } from '../../env/node/node-disk.ts'
-import { BadBatchError, dataRecordsIn } from '../../records/read.ts'
+import { baseOffsetAt, batchesIn, isControlAt, maxTimestampAt } from '../../records/batch-header.ts'
+import { markerAt } from '../../records/markers.ts'
+import { BadBatchError, recordsOf } from '../../records/read.ts'
 import { FormatError } from '../../storage/byte-io.ts'
 import {
+  dumpAbortedIndex,
   dumpCheckpoint,
   dumpJournalFile,
   dumpOffsetIndex,
@@ -31,7 +34,7 @@ export interface DumpWorld {
 const CHUNK_CHARACTERS = 64 * 1024
 
 const helpEnd = `
-PATH is a segment (.log), its index (.index, .timeindex), a journal file (.journal), a checkpoint, a partition directory,
+PATH is a segment (.log), its index (.index, .timeindex, .txnindex), a journal file (.journal), a checkpoint, a partition directory,
 the journal directory, or a data directory (its checkpoint and journal). It may belong to a running node.
 
 Examples:
@@ -50,7 +53,7 @@ export function dumpCommand(world: DumpWorld): Command {
     .argument('<path>', 'file or directory')
     .option(
       '--records',
-      'for a segment: print each record as a JSON line, instead of listing the batches',
+      'for a segment: print each record and transaction marker as a JSON line, instead of listing the batches',
     )
     .addHelpText('after', helpEnd)
     .allowExcessArguments(false)
@@ -94,11 +97,11 @@ async function filesAt(path: string, disk: Disk): Promise<string[]> {
   )
 }
 
-type FileKind = 'segment' | 'index' | 'timeindex' | 'journal' | 'checkpoint'
+type FileKind = 'segment' | 'index' | 'timeindex' | 'txnindex' | 'journal' | 'checkpoint'
 
 function kindOf(name: string): FileKind | undefined {
   if (name === 'checkpoint') return 'checkpoint'
-  const ending = /\.(log|index|timeindex|journal)$/.exec(name)?.[1]
+  const ending = /\.(log|index|timeindex|txnindex|journal)$/.exec(name)?.[1]
   return ending === 'log' ? 'segment' : (ending as FileKind | undefined)
 }
 
@@ -113,6 +116,8 @@ function linesOf(path: string, bytes: Uint8Array, records: boolean): Iterable<st
       return dumpOffsetIndex(bytes, baseOffset)
     case 'timeindex':
       return dumpTimeIndex(bytes, baseOffset)
+    case 'txnindex':
+      return dumpAbortedIndex(bytes)
     case 'journal':
       return dumpJournalFile(bytes)
     case 'checkpoint':
@@ -130,12 +135,27 @@ const HIDDEN = new TextEncoder().encode('hidden')
 function* recordLines(path: string, bytes: Uint8Array): Generator<string> {
   const [, topic = '', partition = '0'] = /([^/]+)-(\d+)\.\d+\/[^/]+$/.exec(path) ?? []
   try {
-    for (const record of dataRecordsIn(bytes)) {
-      // Of a file that was copied, the path no longer says whose it is.
-      const isMetadata = topic === METADATA_TOPIC || topic === ''
-      const isHidden = isMetadata && isSecretRecord(record.value)
-      const value = isHidden ? HIDDEN : record.value
-      yield jsonFromRecord({ ...record, value, topic, partition: Number(partition) })
+    for (const at of batchesIn(bytes)) {
+      const marker = markerAt(bytes, at)
+      if (marker !== undefined) {
+        const { committed, ...ids } = marker
+        const place = { topic, partition: Number(partition), offset: baseOffsetAt(bytes, at) }
+        const timestamp = maxTimestampAt(bytes, at)
+        yield JSON.stringify({
+          ...place,
+          timestamp,
+          marker: committed ? 'commit' : 'abort',
+          ...ids,
+        })
+      }
+      if (isControlAt(bytes, at)) continue
+      for (const record of recordsOf(bytes, at)) {
+        // Of a file that was copied, the path no longer says whose it is.
+        const isMetadata = topic === METADATA_TOPIC || topic === ''
+        const isHidden = isMetadata && isSecretRecord(record.value)
+        const value = isHidden ? HIDDEN : record.value
+        yield jsonFromRecord({ ...record, value, topic, partition: Number(partition) })
+      }
     }
   } catch (error) {
     if (!(error instanceof BadBatchError)) throw error

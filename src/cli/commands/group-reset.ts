@@ -8,9 +8,15 @@ import { describeTopics } from '../../client/admin-topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { Coordinator } from '../../client/coordinator.ts'
-import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../client/group-offsets.ts'
+import {
+  commitOffsets,
+  type CommittedOffset,
+  fetchCommitted,
+  NO_MEMBER,
+} from '../../client/group-offsets.ts'
 import { type PlannedOffset, planReset, type ResetTo } from '../../client/offset-reset.ts'
 import type { TopicPartition } from '../../client/partition-offsets.ts'
+import { findShareOffsets, resetShareOffsets } from '../../client/share/admin-share-offsets.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import { plural } from '../amounts.ts'
 import { wholeNumber } from '../../base/given-values.ts'
@@ -30,6 +36,7 @@ interface Given extends AccessOptions {
   readonly toOffset?: string
   readonly toDatetime?: string
   readonly shiftBy?: string
+  readonly share?: boolean
   readonly dryRun?: boolean
   readonly execute?: boolean
   readonly json?: boolean
@@ -40,6 +47,8 @@ The group must have no members: stop its consumers first. Without --execute noth
 the earliest or latest offset. Dates are in local time unless they include a time zone: 2026-01-31, "2026-01-31 12:00",
 2026-01-31T12:00:00Z, yesterday, -1h, or seconds (10 digits) or milliseconds (13 digits) since 1970.
 
+A share group gets new start offsets, and forgets which of the later records it has accepted and how often it has delivered them.
+
 Examples:
   chronik group reset-offsets billing --topic orders --to-earliest
   chronik group reset-offsets billing --topic orders:0,3 --shift-by -100 --execute
@@ -47,7 +56,7 @@ Examples:
 
 export function resetOffsets(world: () => DataWorld): Command {
   return withAccess(withTarget(new Command('reset-offsets'), 'group'))
-    .description('Resets the committed offsets of a group that has no members.')
+    .description('Resets the offsets of a consumer group or share group that has no members.')
     .option(
       '--topic <name[:partitions]>',
       'a whole topic, or some partitions as name:0,3; may be repeated',
@@ -59,6 +68,7 @@ export function resetOffsets(world: () => DataWorld): Command {
     .option('--to-offset <offset>', 'reset to this offset')
     .option('--to-datetime <date>', 'reset to the first record at or after this time')
     .option('--shift-by <count>', 'move the offsets by this number; negative moves back')
+    .option('--share', 'if the group does not exist, create a share group')
     .option('--dry-run', 'only show the new offsets (the default)')
     .option('--execute', 'commit the new offsets')
     .option('--json', 'print one JSON object')
@@ -74,12 +84,13 @@ export function resetOffsets(world: () => DataWorld): Command {
         here.say(`target: the first record at or after ${formatLocalTime(to.timestampMs)}`)
       }
       await withCluster(here, given, async (cluster) => {
-        const requireEmpty = (): Promise<void> => refuseMembers(here, given, cluster, groupId)
-        await requireEmpty()
-        const partitions = await partitionsOf(cluster, groupId, topics)
-        const planned = await planReset(cluster, groupId, partitions, to)
+        const requireEmpty = () => emptyGroup(here, given, cluster, groupId)
+        const store = storeOf(cluster, groupId, await requireEmpty(), given)
+        const current = await store.read()
+        const partitions = await partitionsOf(cluster, groupId, topics, current)
+        const planned = await planReset(cluster, current, partitions, to)
         const offsets = planned.map((one) => ({ ...one, offset: offsetOf(one) }))
-        if (given.execute === true) await commit(cluster, groupId, offsets, requireEmpty)
+        if (given.execute === true) await commit(store, offsets, requireEmpty)
         await here.output.write(
           given.json === true
             ? `${JSON.stringify({ groupId, executed: given.execute === true, offsets: planned })}\n`
@@ -135,18 +146,54 @@ function topicsOf({ topic = [], allTopics }: Given): readonly Wanted[] | undefin
   })
 }
 
-async function refuseMembers(
+/** Undefined if there is no such group. Fails if it has members. */
+async function emptyGroup(
   world: DataWorld,
   given: Given,
   cluster: Cluster,
   groupId: string,
-): Promise<void> {
+): Promise<DescribedGroup | undefined> {
   try {
     const group = await describeGroup(cluster, groupId)
     if (group.members.length > 0) throw hasMembers(world, given, group, 'reset its offsets')
+    return group.state === 'Dead' ? undefined : group
   } catch (error) {
     // A group that is not there yet may be given offsets to begin with.
     if (!(error instanceof KafkaError) || error.error !== 'GROUP_ID_NOT_FOUND') throw error
+    return undefined
+  }
+}
+
+/** The committed offsets of a consumer group, or the start offsets of a share group. */
+interface OffsetStore {
+  read(): Promise<readonly CommittedOffset[]>
+  write(offsets: readonly CommittedOffset[]): Promise<void>
+}
+
+function storeOf(
+  cluster: Cluster,
+  groupId: string,
+  group: DescribedGroup | undefined,
+  { share = false }: Given,
+): OffsetStore {
+  if (share && group !== undefined && group.type !== 'share') {
+    throw new Failure(`${visibleText(groupId)} is a ${group.type} group, not a share group`)
+  }
+  if (share || group?.type === 'share') {
+    return {
+      read: async () =>
+        (group === undefined ? [] : await findShareOffsets(cluster, groupId)).flatMap(
+          ({ topic, partition, startOffset: offset }) =>
+            offset === null ? [] : [{ topic, partition, offset }],
+        ),
+      write: (offsets) => resetShareOffsets(cluster, groupId, offsets),
+    }
+  }
+  const coordinator = new Coordinator(cluster, groupId)
+  const timeoutMs = cluster.requestTimeoutMs
+  return {
+    read: () => fetchCommitted(coordinator, groupId, null, timeoutMs),
+    write: (offsets) => commitOffsets(coordinator, groupId, offsets, NO_MEMBER, timeoutMs),
   }
 }
 
@@ -169,10 +216,9 @@ async function partitionsOf(
   cluster: Cluster,
   groupId: string,
   topics: readonly Wanted[] | undefined,
+  committed: readonly CommittedOffset[],
 ): Promise<readonly TopicPartition[]> {
   if (topics === undefined) {
-    const coordinator = new Coordinator(cluster, groupId)
-    const committed = await fetchCommitted(coordinator, groupId, null, cluster.requestTimeoutMs)
     const existing = await existingOf(cluster, committed)
     if (existing.length > 0) return existing.toSorted(byPlace)
     throw new Failure(
@@ -206,14 +252,12 @@ function offsetOf({ topic, partition, to }: PlannedOffset): number {
 }
 
 async function commit(
-  cluster: Cluster,
-  groupId: string,
-  offsets: Parameters<typeof commitOffsets>[2],
-  requireEmpty: () => Promise<void>,
+  store: OffsetStore,
+  offsets: readonly CommittedOffset[],
+  requireEmpty: () => Promise<unknown>,
 ): Promise<void> {
-  const coordinator = new Coordinator(cluster, groupId)
   try {
-    await commitOffsets(coordinator, groupId, offsets, NO_MEMBER, cluster.requestTimeoutMs)
+    await store.write(offsets)
   } catch (error) {
     // Somebody joined since we looked.
     await requireEmpty()

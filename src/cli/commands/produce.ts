@@ -2,14 +2,12 @@
 
 import { Command, Option } from 'commander'
 import type { Cluster } from '../../client/cluster.ts'
-import { ProduceError } from '../../client/produce-batch.ts'
-import type { ProducerRecord } from '../../client/producer-placement.ts'
 import { Producer } from '../../client/producer.ts'
 import type { ProducerOptions } from '../../client/producer-options.ts'
 import { CODECS, type Codec } from '../../records/codecs.ts'
 import { DiskError } from '../../env/disk.ts'
 import { RepeatableInput } from '../../env/node/repeatable-input.ts'
-import { wholeNumber } from '../../base/given-values.ts'
+import { positive, wholeNumber } from '../../base/given-values.ts'
 import {
   assignment,
   type AccessOptions,
@@ -20,12 +18,17 @@ import {
 } from '../cluster-access.ts'
 import type { DataWorld } from '../data-world.ts'
 import { Failure, usage } from '../../base/failure.ts'
-import { bytesText, plural } from '../amounts.ts'
 import { REPEAT_MS } from '../../env/node/signals.ts'
 import { realDataWorld } from '../real-data-world.ts'
 import { withTarget } from '../kafka-spellings.ts'
-import type { Remark } from '../table-records.ts'
-import { type InputFormat, inputRecords, takesAnything } from '../record-input.ts'
+import {
+  produceInTransaction,
+  TRANSACTIONAL_ID_PREFIX,
+  type TransactionPlan,
+} from '../produce/in-transaction.ts'
+import { checkInputFile, InputSender } from '../produce/input-sender.ts'
+import { type InputFormat, takesAnything } from '../record-input.ts'
+import { suggested } from '../suggestion.ts'
 
 interface Given extends AccessOptions {
   readonly keySeparator?: string
@@ -41,8 +44,14 @@ interface Given extends AccessOptions {
   readonly header?: readonly string[]
   readonly codec: Codec
   readonly acks: '0' | '1' | 'all'
+  readonly transaction?: boolean
+  readonly transactionalId?: string
+  readonly transactionTimeout?: string
   readonly quiet?: boolean
 }
+
+/** The protocol has 32 bits for a timeout. */
+const TIMEOUT_MS_MAX = 0x7fff_ffff
 
 const helpEnd = `
 By default, each line is sent byte for byte, without its line feed. --trim removes surrounding white space, including Windows carriage
@@ -58,6 +67,9 @@ Text must be UTF-8, or UTF-16 as Windows writes it; use --encoding for other enc
 
 A file is validated first: if any line is invalid, nothing is written.
 
+With --transaction, read_committed consumers get all of the input or none of it, even after an invalid line, Ctrl-C or a crash. The
+input must end within the transaction timeout, and those consumers wait for it meanwhile.
+
 Exits with 0 if all input was read and every record was acknowledged. Otherwise it exits with 1, and reports how many records were
 written, were not written, and may have been written.
 
@@ -65,6 +77,7 @@ Examples:
   echo hello | chronik produce greetings
   chronik produce orders --key-separator : < orders.txt
   chronik produce orders orders.csv --csv --key-column id
+  chronik produce orders orders.txt --transaction
   chronik consume orders --json --until-end | chronik produce copy --json`
 
 export function command(world: () => DataWorld = realDataWorld): Command {
@@ -100,13 +113,29 @@ export function command(world: () => DataWorld = realDataWorld): Command {
         .choices(['all', '1', '0'])
         .default('all'),
     )
+    .option('--transaction', 'write all of the input or nothing')
+    .option(
+      '--transactional-id <id>',
+      `use a transaction with this id (default: ${TRANSACTIONAL_ID_PREFIX} and a random suffix)`,
+    )
+    .option(
+      '--transaction-timeout <seconds>',
+      'abort the transaction after this time (default: 60, plus 1 per MB of a file, up to 900)',
+    )
     .option('-q, --quiet', 'print only warnings and errors')
     .addHelpText('after', helpEnd)
     .action(async (topic: string, file: string | undefined, given: Given) => {
       const format = formatOf(topic, given)
       const here = file === undefined ? world() : readingFrom(file, world())
-      if (here.inputFile !== undefined && !takesAnything(format)) await check(here, given, format)
-      await withCluster(here, given, (cluster) => produceLines(here, cluster, given, format))
+      const transaction = transactionOf(here, given)
+      if (here.inputFile !== undefined && !takesAnything(format)) {
+        await checkInputFile(here, format, given.quiet === true)
+      }
+      await withCluster(here, given, (cluster) =>
+        transaction === undefined
+          ? produceLines(here, cluster, given, format)
+          : produceInTransaction(here, cluster, format, transaction),
+      )
     })
 }
 
@@ -179,107 +208,6 @@ function tableLinesOf(given: Given): Pick<InputFormat, 'headerLine' | 'lastLine'
   return { headerLine, lastLine }
 }
 
-/** Goes through a file, and fails before anything of it is written. */
-async function check(world: DataWorld, given: Given, format: InputFormat): Promise<void> {
-  const reading = new Reading(world)
-  const progress = new Progress(world, given)
-  try {
-    for await (const _ of inputRecords(reading.chunks(), format)) {
-      progress.show(() => `checking ${reading.share}`)
-    }
-  } catch (error) {
-    if (error instanceof Failure) error.message += '\nnothing was written'
-    throw error
-  } finally {
-    progress.end()
-  }
-}
-
-/** Where we are in the input. */
-class Reading {
-  readonly #world: DataWorld
-  #bytes = 0
-  /** By Ctrl-C. */
-  stopped = false
-  /** Everything was read. */
-  ended = false
-
-  constructor(world: DataWorld) {
-    this.#world = world
-  }
-
-  async *chunks(): AsyncGenerator<Uint8Array> {
-    for await (const chunk of this.#world.inputFile?.read() ?? this.#world.input) {
-      if (this.stopped) return
-      this.#bytes += chunk.length
-      yield chunk
-    }
-  }
-
-  /** `40%`; empty where the size is not known. */
-  get share(): string {
-    const size = this.#world.inputFile?.bytes ?? 0
-    return size === 0 ? '' : `${Math.min(100, Math.floor((100 * this.#bytes) / size))}%`
-  }
-}
-
-const PROGRESS_MS = 500
-
-/** A line that says how far it is, now and then. */
-class Progress {
-  readonly #world: DataWorld
-  readonly #quiet: boolean
-  #nextMs: number
-
-  constructor(world: DataWorld, { quiet = false }: Given) {
-    this.#world = world
-    this.#quiet = quiet || world.progress === undefined
-    this.#nextMs = world.env.clock.monotonicMs() + PROGRESS_MS
-  }
-
-  show(text: () => string): void {
-    if (this.#quiet) return
-    const nowMs = this.#world.env.clock.monotonicMs()
-    if (nowMs < this.#nextMs) return
-    this.#nextMs = nowMs + PROGRESS_MS
-    this.#world.progress?.(text())
-  }
-
-  end(): void {
-    if (!this.#quiet) this.#world.progress?.('')
-  }
-}
-
-/** What became of the records. */
-class Tally {
-  written = 0
-  bytes = 0
-  refused = 0
-  unknown = 0
-  first: ProduceError | undefined
-
-  add({ key, value }: ProducerRecord): void {
-    this.written++
-    this.bytes += (key?.length ?? 0) + (value?.length ?? 0)
-  }
-
-  failed(error: unknown): void {
-    if (!(error instanceof ProduceError)) throw error
-    this.first ??= error
-    if (error.outcome === 'refused') this.refused++
-    else this.unknown++
-  }
-
-  get fates(): string {
-    const { written, refused, unknown } = this
-    return `${plural(written, 'record')} written, ${refused} not written, ${unknown} may have been written`
-  }
-
-  get summary(): string {
-    return `${plural(this.written, 'record')}, ${bytesText(this.bytes)}`
-  }
-}
-
 async function produceLines(
   world: DataWorld,
   cluster: Cluster,
@@ -287,20 +215,12 @@ async function produceLines(
   format: InputFormat,
 ): Promise<void> {
   const producer = new Producer(cluster, producerOptions(given))
-  const tally = new Tally()
-  const reading = new Reading(world)
-  const progress = new Progress(world, given)
-  const off = onStop(world, producer, reading)
-  if (world.inputIsTerminal && given.quiet !== true) {
-    world.say(`each line becomes a record in ${format.topic}; press Ctrl-D to finish`)
-  }
-  const remark: Remark = (text, kind) => {
-    if (kind === 'warning') world.say(`warning: ${text}`)
-    else if (given.quiet !== true) world.say(text)
-  }
+  const sender = new InputSender(world, format, given.quiet === true)
+  const { tally } = sender
+  const off = onStop(world, producer, sender)
   const reasons: string[] = []
   try {
-    await sendRecords(producer, format, { tally, reading, progress, remark })
+    await sender.sendAll(producer)
   } catch (error) {
     if (!(error instanceof Failure)) throw error
     reasons.push(error.message)
@@ -308,10 +228,10 @@ async function produceLines(
     await producer.close()
     off()
   }
-  progress.end()
+  sender.finish()
   if (tally.first !== undefined) reasons.push(tally.first.message)
-  // Who types ends the input as he likes; a script that goes on must not take a part for the whole.
-  else if (reading.stopped && !reading.ended && !world.inputIsTerminal)
+  // At a terminal Ctrl-C is a way to end the input; a script that goes on must not take a part for the whole.
+  else if (sender.isStopped && !sender.hasEnded && !world.inputIsTerminal)
     reasons.push('stopped before the input ended')
   if (reasons.length > 0) {
     throw new Failure([...reasons, tally.fates].join('\n'), { cause: tally.first })
@@ -320,15 +240,14 @@ async function produceLines(
 }
 
 /** The first Ctrl-C ends the input and waits for what was sent, a second one gives up. */
-function onStop(world: DataWorld, producer: Producer, reading: Reading): () => void {
+function onStop(world: DataWorld, producer: Producer, sender: InputSender): () => void {
   const { clock } = world.env
   let firstAtMs: number | undefined
   return world.onStop(() => {
     const nowMs = clock.monotonicMs()
     if (firstAtMs === undefined) {
       firstAtMs = nowMs
-      reading.stopped = true
-      world.stopInput()
+      sender.stop()
       if (producer.bufferedBytes > 0)
         world.say('waiting for acknowledgements; press Ctrl-C again to give up')
     } else if (nowMs - firstAtMs >= REPEAT_MS) {
@@ -337,33 +256,26 @@ function onStop(world: DataWorld, producer: Producer, reading: Reading): () => v
   })
 }
 
-async function sendRecords(
-  producer: Producer,
-  format: InputFormat,
-  about: {
-    readonly tally: Tally
-    readonly reading: Reading
-    readonly progress: Progress
-    readonly remark: Remark
-  },
-): Promise<void> {
-  const { tally, reading, progress, remark } = about
-  const parts = (): string[] => [reading.share, tally.summary].filter((part) => part !== '')
-  for await (const records of inputRecords(reading.chunks(), format, {
-    isCut: () => reading.stopped,
-    remark,
-  })) {
-    for (const record of records) {
-      if (tally.first !== undefined) return
-      await producer.whenRoom()
-      producer.send(record).then(
-        () => tally.add(record),
-        (error: unknown) => tally.failed(error),
-      )
-    }
-    progress.show(() => parts().join(', '))
+/** Undefined: without a transaction. */
+function transactionOf(world: DataWorld, given: Given): TransactionPlan | undefined {
+  const { transactionalId, transactionTimeout: timeout } = given
+  if (given.transaction !== true && transactionalId === undefined) {
+    if (timeout !== undefined) throw usage('--transaction-timeout needs --transaction')
+    return undefined
   }
-  reading.ended = !reading.stopped
+  if (given.acks !== 'all') throw usage('a transaction needs --acks all')
+  if (transactionalId === '') throw usage('--transactional-id is empty')
+  const timeoutMs =
+    timeout === undefined ? undefined : Math.ceil(positive(timeout, '--transaction-timeout') * 1000)
+  if ((timeoutMs ?? 0) > TIMEOUT_MS_MAX)
+    throw usage(`--transaction-timeout: ${timeout} is too long`)
+  return {
+    transactionalId,
+    timeoutMs,
+    producer: producerOptions(given),
+    quiet: given.quiet === true,
+    suggest: (words, ...operands) => suggested(world, given, words, ...operands),
+  }
 }
 
 function producerOptions(given: Given): Partial<ProducerOptions> {

@@ -35,6 +35,7 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
       const result = await scanRecords(here, {
         topic,
         partitions: ranges,
+        isolation: query.isolation,
         limit: start.kind === 'latest' ? start.count : query.limit,
         newest: start.kind === 'latest',
         matches: (record) => filter(record) && ++matched > 0,
@@ -123,9 +124,11 @@ async function rangesOf(
   const untilMs = query.until === undefined ? undefined : timeOf(query.until, 'until')
   const [extents, begins, ends] = await untilAllTold(here, partitions.length, () =>
     Promise.all([
-      extentsOf(here, partitions),
-      start.kind === 'time' ? offsetsAt(here, partitions, start.timeMs) : undefined,
-      untilMs === undefined ? undefined : offsetsAt(here, partitions, untilMs),
+      extentsOf(here, partitions, query.isolation),
+      start.kind === 'time'
+        ? offsetsAt(here, partitions, start.timeMs, query.isolation)
+        : undefined,
+      untilMs === undefined ? undefined : offsetsAt(here, partitions, untilMs, query.isolation),
     ]),
   )
   const ranges: ReadRange[] = []

@@ -94,6 +94,11 @@ export const recordOperations = {
         'Stop before the first record with this timestamp or a later one.',
         z.optional(time()),
       ),
+      isolation: about(
+        'With `read_committed`, the default, each partition ends at its last stable offset, and the records of aborted ' +
+          'transactions are skipped. `read_uncommitted` returns every record up to the high watermark.',
+        z._default(z.enum(['read_committed', 'read_uncommitted']), 'read_committed'),
+      ),
       limit: about(
         `The maximum number of records; default ${RECORDS_DEFAULT}.`,
         z._default(whole(1, RECORDS_MAX), RECORDS_DEFAULT),

@@ -1,0 +1,75 @@
+// `chronik group alter` and `chronik group configs`: the configs of a consumer group or share group. They belong to the group id,
+// so they can be set before the group exists.
+
+import { Command } from 'commander'
+import { usage } from '../../base/failure.ts'
+import { alterConfig, describeConfig } from '../../client/admin-configs.ts'
+import {
+  type AccessOptions,
+  assignment,
+  collect,
+  withAccess,
+  withCluster,
+} from '../cluster-access.ts'
+import type { DataWorld } from '../data-world.ts'
+import { withTarget } from '../kafka-spellings.ts'
+import { textTable } from '../text-table.ts'
+
+interface Given extends AccessOptions {
+  readonly config?: readonly string[]
+  readonly resetConfig?: readonly string[]
+  readonly json?: boolean
+}
+
+const helpEnd = `
+The group need not exist yet. Classic groups have no configs. "chronik group configs" lists the names.
+
+Example:
+  chronik group alter workers --config share.auto.offset.reset=earliest --config share.delivery.count.limit=3`
+
+export function alterGroupCommand(world: () => DataWorld): Command {
+  return withAccess(withTarget(new Command('alter'), 'group'))
+    .description('Changes the configs of a consumer group or share group.')
+    .option('-c, --config <name=value>', 'set a group config; may be repeated', collect)
+    .option('--reset-config <name>', 'reset a config to its default; may be repeated', collect)
+    .addHelpText('after', helpEnd)
+    .action(async (name: string, given: Given) => {
+      const { config = [], resetConfig = [] } = given
+      const changes = [
+        ...config.map((text) => assignment(text, '--config')),
+        ...resetConfig.map((key): [string, null] => [key, null]),
+      ]
+      if (changes.length === 0) throw usage('nothing to change; give --config or --reset-config')
+      const repeated = changes.find(([key], i) => changes.findIndex(([other]) => other === key) < i)
+      if (repeated !== undefined) throw usage(`${repeated[0]} is given twice`)
+      const here = world()
+      await withCluster(here, given, (cluster) =>
+        alterConfig(cluster, { type: 'group', name }, Object.fromEntries(changes)),
+      )
+      here.say(`altered ${name}`)
+    })
+}
+
+export function groupConfigsCommand(world: () => DataWorld): Command {
+  return withAccess(withTarget(new Command('configs'), 'group'))
+    .description('Lists the configs of a consumer group or share group, including defaults.')
+    .option('--json', 'print JSON lines')
+    .action(async (name: string, given: Given) => {
+      const here = world()
+      const configs = await withCluster(here, given, (cluster) =>
+        describeConfig(cluster, { type: 'group', name }),
+      )
+      await here.output.write(
+        given.json === true
+          ? configs.map((one) => `${JSON.stringify(one)}\n`).join('')
+          : textTable(
+              ['config', 'value', 'source'],
+              configs.map((one) => [
+                one.name,
+                one.value ?? '',
+                one.isDefault ? 'default' : 'group',
+              ]),
+            ),
+      )
+    })
+}

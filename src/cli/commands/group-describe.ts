@@ -1,0 +1,140 @@
+// `chronik group describe`: the members of a group of any type, and how far the group has come in each partition.
+
+import { Command } from 'commander'
+import { Failure } from '../../base/failure.ts'
+import { visibleText } from '../../base/visible-text.ts'
+import {
+  byPlace,
+  describeGroup,
+  type GroupProgress,
+  groupProgress,
+} from '../../client/admin-groups.ts'
+import type { DescribedGroup } from '../../client/group-descriptions.ts'
+import { byTopic, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
+import { findShareOffsets, type QueueProgress } from '../../client/share/admin-share-offsets.ts'
+import { type AccessOptions, withAccess, withCluster } from '../cluster-access.ts'
+import type { DataWorld } from '../data-world.ts'
+import { withTarget } from '../kafka-spellings.ts'
+import { suggested } from '../suggestion.ts'
+import { type Cell, textTable } from '../text-table.ts'
+
+interface Given extends AccessOptions {
+  readonly json?: boolean
+  readonly members?: boolean
+}
+
+type QueueRow = QueueProgress & { readonly waiting: number | null }
+
+const helpEnd = `
+Lag counts neither transaction markers nor aborted records. For a share group, "waiting" and "in flight" are the unfinished records;
+"redelivered" and "dead-lettered" are totals since its offsets were last reset.`
+
+export function describeGroupCommand(world: () => DataWorld): Command {
+  return withAccess(withTarget(new Command('describe'), 'group'))
+    .description("Shows a group's type and members, and its offset and lag in each partition.")
+    .option('--members', 'list the members and their assignments, instead of the partitions')
+    .option('--json', 'print one JSON object')
+    .addHelpText('after', helpEnd)
+    .action(async (groupId: string, given: Given) => {
+      const here = world()
+      await withCluster(here, given, async (cluster) => {
+        const group = await describeGroup(cluster, groupId)
+        const show = (progress: readonly unknown[], tables: () => string[]): Promise<void> =>
+          here.output.write(
+            given.json === true
+              ? `${JSON.stringify({ ...group, progress })}\n`
+              : [headOf(group), ...(given.members === true ? [members(group)] : tables())].join(
+                  '\n',
+                ),
+          )
+        if (group.type === 'share') {
+          const rows = (await findShareOffsets(cluster, groupId)).map(queueRow).toSorted(byPlace)
+          // A partition has any number of members, so they get a table of their own.
+          return show(rows, () => [
+            queue(rows),
+            ...(group.members.length > 0 ? [members(group)] : []),
+          ])
+        }
+        const progress = await groupProgress(cluster, group)
+        if (group.state === 'Dead' && progress.length === 0) {
+          throw new Failure(
+            `there is no group ${visibleText(groupId)} (${suggested(here, given, 'group list')} lists the groups)`,
+          )
+        }
+        return show(progress, () => [offsets(group, progress)])
+      })
+    })
+}
+
+/** `classic`, `consumer`, `share`, or for instance `classic (connect)`. */
+export function groupTypeText(group: {
+  readonly type: string
+  readonly protocolType: string
+}): string {
+  const { type, protocolType } = group
+  return ['', 'consumer', type].includes(protocolType) ? type : `${type} (${protocolType})`
+}
+
+function headOf(group: DescribedGroup): string {
+  const protocol = group.protocol === '' ? '' : `  (${visibleText(group.protocol)})`
+  return [
+    `group     ${visibleText(group.groupId)}`,
+    `state     ${group.state}${protocol}`,
+    `members   ${group.members.length}`,
+    `type      ${visibleText(groupTypeText(group))}`,
+    '',
+  ].join('\n')
+}
+
+const hostOf = (clientHost: string): string => clientHost.replace(/^\//, '')
+
+function offsets(group: DescribedGroup, progress: readonly GroupProgress[]): string {
+  if (progress.length === 0) return 'the group has no committed offsets\n'
+  const owners = new Map(
+    group.members.flatMap((member) => member.assignment.map((at) => [keyOf(at), member] as const)),
+  )
+  const rows = progress.map((at): Cell[] => {
+    const { memberId = '', clientHost = '' } = owners.get(keyOf(at)) ?? {}
+    const figures = [at.committed ?? '-', at.end ?? '-', at.lag ?? '-']
+    return [at.topic, at.partition, ...figures, memberId, hostOf(clientHost)]
+  })
+  return textTable(['topic', 'partition', 'committed', 'end', 'lag', 'member', 'host'], rows)
+}
+
+function queueRow(one: QueueProgress): QueueRow {
+  const { lag, inFlight } = one
+  return { ...one, waiting: lag === null || inFlight === null ? null : Math.max(0, lag - inFlight) }
+}
+
+function queue(rows: readonly QueueRow[]): string {
+  if (rows.length === 0) return 'the group has no offsets\n'
+  return textTable(
+    ['topic', 'partition', 'start', 'lag', 'waiting', 'in flight', 'redelivered', 'dead-lettered'],
+    rows.map(
+      ({ topic, partition, startOffset, lag, waiting, inFlight, redelivered, deadLettered }) =>
+        [topic, partition, startOffset, lag, waiting, inFlight, redelivered, deadLettered].map(
+          (cell) => cell ?? '-',
+        ),
+    ),
+  )
+}
+
+function members(group: DescribedGroup): string {
+  if (group.members.length === 0) return 'the group has no members\n'
+  const rows = group.members.map((member): Cell[] => {
+    const now = assignmentText(member.assignment)
+    const target = assignmentText(member.targetAssignment ?? member.assignment)
+    const assignment = target === now ? now : `${now} (moving to ${target})`
+    const { memberId, groupInstanceId, clientId, clientHost } = member
+    return [memberId, groupInstanceId ?? '-', clientId, hostOf(clientHost), assignment]
+  })
+  return textTable(['member', 'instance', 'client', 'host', 'assignment'], rows)
+}
+
+/** `orders:0,3 payments:1` */
+function assignmentText(partitions: readonly TopicPartition[]): string {
+  const topics = byTopic(partitions.toSorted(byPlace)).map(
+    ([topic, list]) => `${topic}:${list.map(({ partition }) => partition).join(',')}`,
+  )
+  return topics.join(' ') || 'none'
+}

@@ -1,0 +1,81 @@
+// The commands that write, read and administer transactions, against a simulated node.
+
+import assert from 'node:assert/strict'
+import { before, test } from 'node:test'
+import { SimCluster } from '../../server/testing/sim-cluster.ts'
+import { SimCommands } from '../testing/sim-commands.ts'
+
+let cluster: SimCluster
+let chronik: SimCommands
+
+before(async () => {
+  const config = {
+    'transaction.state.log.num.partitions': '1',
+    'offsets.topic.num.partitions': '1',
+  }
+  cluster = await SimCluster.start({ nodes: 1, config })
+  chronik = new SimCommands(cluster)
+})
+
+const read = (topic: string): Promise<string> => chronik.out(`consume ${topic} --until-end`)
+
+test('a committed input can be read at once, and markers count neither as lag nor as records', async () => {
+  for (const input of ['a\nb\n', 'c\n', 'd\n'])
+    await chronik.out('produce whole --transaction', { input })
+  assert.equal(await read('whole'), 'a\nb\nc\nd\n')
+  assert.equal(await chronik.out('consume whole --from -3 --until-end'), 'b\nc\nd\n')
+  const progress = async (): Promise<unknown> =>
+    JSON.parse(await chronik.out('group describe readers --json')).progress
+  const place = { topic: 'whole', partition: 0, end: 7 }
+  await chronik.out('consume whole --group readers --max 1')
+  assert.deepEqual(await progress(), [{ ...place, committed: 1, lag: 3 }])
+  await chronik.out('consume whole --group readers --until-end')
+  assert.deepEqual(await progress(), [{ ...place, committed: 6, lag: 0 }])
+})
+
+test('an invalid line, a refused record, Ctrl-C and a slow input each commit nothing', async () => {
+  await cluster.create('none', { configs: { 'max.message.bytes': '1000' } })
+  const line = '{"value":"x"}\n'
+  const cases = [
+    ['--json', { input: `${line}{"valeu":1}\n` }, /line 2/],
+    ['--quiet', { input: `small\n${'x'.repeat(2000)}\n`, open: true }, /MESSAGE_TOO_LARGE/],
+    ['--transaction-timeout 2', { input: line, open: true }, /longer than the transaction timeout/],
+    ['--quiet', { input: line, open: true }, /stopped before the commit/],
+  ] as const
+  for (const [i, [option, setting, reason]] of cases.entries()) {
+    const running = chronik.start(`produce none --transaction ${option}`, setting)
+    await cluster.pass(1000)
+    if (i === cases.length - 1) running.stop()
+    const { code, said } = await running.result()
+    assert.equal(code, 1)
+    assert.match(said, reason)
+    assert.match(said, /\nnothing was committed$/)
+  }
+  await chronik.out('produce none', { input: 'plain\n' })
+  assert.equal(await read('none'), 'plain\n')
+  assert.match(await chronik.out('consume none --until-end --uncommitted'), /small\n[^]*plain\n/)
+})
+
+test('the transaction of a killed producer is shown with what it holds back, and can be aborted', async () => {
+  await chronik.out('produce held', { input: 'before\n' })
+  const killed = chronik.start('produce held --transactional-id loader', {
+    input: 'x\n',
+    open: true,
+  })
+  await cluster.pass(1000)
+  killed.kill()
+  await chronik.out('produce held', { input: 'after\n' })
+  const stopped = await chronik.run('consume held --until-end')
+  assert.equal(stopped.out, 'before\n')
+  assert.match(stopped.said, /open transaction in held-0 at offset 1/)
+  assert.match(await chronik.out('transaction list'), /\nloader +Ongoing .* held-0 at 1\n$/)
+  assert.equal(await chronik.out('transaction list --topic whole'), '')
+  assert.deepEqual(JSON.parse(await chronik.out('transaction describe loader --json')).partitions, [
+    { topic: 'held', partition: 0, firstOffset: 1, highWatermark: 3, holdsBack: true },
+  ])
+  assert.match((await chronik.run('transaction abort loader')).said, /nothing was aborted/)
+  await chronik.out('transaction abort loader --yes')
+  assert.equal(await chronik.out('consume held --from -2 --until-end'), 'before\nafter\n')
+  assert.match((await chronik.run('transaction abort loader --yes')).said, /no open transaction/)
+  assert.match((await chronik.run('transaction describe other')).said, /no transactional id other/)
+})

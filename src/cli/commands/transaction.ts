@@ -1,0 +1,300 @@
+// `chronik transaction`: lists, describes and aborts transactions, and shows which of them hold back `read_committed` consumers.
+
+import { Command } from 'commander'
+import { Failure } from '../../base/failure.ts'
+import { visibleText } from '../../base/visible-text.ts'
+import { byPlace } from '../../client/admin-groups.ts'
+import { describeTopics } from '../../client/admin-topics.ts'
+import { isTransient, KafkaError } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
+import {
+  findTransaction,
+  findTransactions,
+  requestAbort,
+  type TransactionDescription,
+  UNFINISHED_STATES,
+} from '../../client/transactions/admin-transactions.ts'
+import {
+  findOpenIn,
+  type OpenInPartition,
+  untilMarkersWritten,
+} from '../../client/transactions/open-transactions.ts'
+import { formatLocalTime } from '../../env/node/dates.ts'
+import { plural } from '../amounts.ts'
+import { type AccessOptions, withAccess, withCluster } from '../cluster-access.ts'
+import { confirm } from '../confirm.ts'
+import type { DataWorld } from '../data-world.ts'
+import { realDataWorld } from '../real-data-world.ts'
+import { suggested } from '../suggestion.ts'
+import { type Cell, textTable } from '../text-table.ts'
+
+interface Given extends AccessOptions {
+  readonly json?: boolean
+  readonly all?: boolean
+  readonly topic?: string
+  readonly yes?: boolean
+}
+
+/** A figure is null where the transaction has written nothing yet, or where the caller may not read the topic. */
+interface ShownPartition extends TopicPartition {
+  readonly firstOffset: number | null
+  readonly highWatermark: number | null
+  readonly holdsBack: boolean
+}
+
+type Nullable<T, K extends keyof T> = Omit<T, K> & { readonly [P in K]: T[P] | null }
+
+/** The nulls are for a transaction that is open in a partition, but that no coordinator lists. */
+interface Shown extends Omit<
+  Nullable<TransactionDescription, 'transactionalId' | 'coordinator' | 'timeoutMs' | 'startTimeMs'>,
+  'partitions'
+> {
+  readonly partitions: readonly ShownPartition[]
+}
+
+const PLACES_SHOWN_MAX = 3
+
+const helpEnd = `
+A read_committed consumer cannot read past the first record of a partition's oldest open transaction: that transaction holds back
+the last stable offset.
+
+Examples:
+  chronik transaction list
+  chronik transaction list --topic orders
+  chronik transaction describe billing-0
+  chronik transaction abort billing-0`
+
+export function command(world: () => DataWorld = realDataWorld): Command {
+  return new Command('transaction')
+    .description('Lists, describes and aborts transactions.')
+    .addCommand(list(world))
+    .addCommand(describe(world))
+    .addCommand(abort(world))
+    .addHelpText('after', helpEnd)
+}
+
+function list(world: () => DataWorld): Command {
+  return withAccess(new Command('list'))
+    .description('Lists the open transactions, and the partitions that each one holds back.')
+    .option('-a, --all', 'also list the transactional ids that have no open transaction')
+    .option('-t, --topic <name>', 'list only the transactions that include this topic')
+    .option('--json', 'print JSON lines')
+    .action(async (given: Given) => {
+      const here = world()
+      const shown = await withCluster(here, given, (cluster) => listed(here, cluster, given))
+      if (given.json === true) {
+        await here.output.write(shown.map((one) => `${JSON.stringify(one)}\n`).join(''))
+      } else if (shown.length === 0) {
+        const isEverything = given.all === true && given.topic === undefined
+        here.say(isEverything ? 'there are no transactional ids' : 'there are no open transactions')
+      } else {
+        await here.output.write(listTable(shown, here.env.clock.nowMs()))
+      }
+    })
+}
+
+function describe(world: () => DataWorld): Command {
+  return withAccess(new Command('describe'))
+    .description('Shows the state of a transactional id, and the partitions of its transaction.')
+    .argument('<transactional-id>')
+    .option('--json', 'print one JSON object')
+    .action(async (id: string, given: Given) => {
+      const here = world()
+      const shown = await withCluster(here, given, async (cluster) => {
+        const found = await existing(here, cluster, given, id)
+        return shownOf(found, await openIn(here, cluster, found.partitions))
+      })
+      await here.output.write(
+        given.json === true
+          ? `${JSON.stringify(shown)}\n`
+          : described(shown, here.env.clock.nowMs()),
+      )
+    })
+}
+
+function abort(world: () => DataWorld): Command {
+  return withAccess(new Command('abort'))
+    .description('Aborts an open transaction in all its partitions, and fences its producer.')
+    .argument('<transactional-id>')
+    .option('-y, --yes', 'do not ask for confirmation')
+    .action(async (id: string, given: Given, self: Command) => {
+      const here = world()
+      await withCluster(here, given, async (cluster) => {
+        const found = await existing(here, cluster, given, id)
+        const [partition] = found.partitions
+        if (found.state !== 'Ongoing') throw notOpen(found)
+        if (partition === undefined) {
+          throw new Failure(`your principal may not describe any topic of transaction ${id}`)
+        }
+        if (given.yes !== true) {
+          const question = `Abort transaction ${id} and discard its records in ${plural(found.partitions.length, 'partition')}?`
+          await confirm(here, { question, command: self, nothing: 'nothing was aborted' })
+        }
+        await abortAndWait(here, cluster, found, partition)
+      })
+      here.say(`aborted the transaction of ${id}`)
+    })
+}
+
+async function abortAndWait(
+  world: DataWorld,
+  cluster: Cluster,
+  found: TransactionDescription,
+  partition: TopicPartition,
+): Promise<void> {
+  const id = found.transactionalId
+  try {
+    await requestAbort(cluster, found, partition)
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error
+    if (error.error === 'TRANSACTION_COORDINATOR_FENCED') {
+      throw new Failure("this is not a Chronik cluster; use Kafka's own kafka-transactions.sh")
+    }
+    if (error.error !== 'INVALID_TXN_STATE' && error.error !== 'INVALID_PRODUCER_EPOCH') throw error
+    const now = await findTransaction(cluster, id)
+    // The response to an earlier attempt may have been lost.
+    if (now?.state.endsWith('Abort') !== true || now.startTimeMs !== found.startTimeMs) {
+      throw new Failure(`that transaction of ${id} has ended in the meantime`, { cause: error })
+    }
+  }
+  try {
+    await untilMarkersWritten(cluster, id)
+  } catch (error) {
+    if (!isTransient(error)) throw error
+    world.say('warning: some partitions are unavailable; they get their markers when they return')
+  }
+}
+
+function notOpen({ transactionalId: id, state }: TransactionDescription): Failure {
+  return new Failure(
+    state === 'PrepareCommit'
+      ? `the transaction of ${id} is already committed and cannot be aborted; its markers are still being written`
+      : `${id} has no open transaction; its state is ${state}`,
+  )
+}
+
+async function existing(
+  world: DataWorld,
+  cluster: Cluster,
+  given: Given,
+  id: string,
+): Promise<TransactionDescription> {
+  const found = await findTransaction(cluster, id)
+  if (found !== undefined) return found
+  const listAll = suggested(world, given, 'transaction list --all')
+  throw new Failure(`there is no transactional id ${visibleText(id)} (${listAll} lists them)`)
+}
+
+async function listed(world: DataWorld, cluster: Cluster, { all, topic }: Given): Promise<Shown[]> {
+  const states = all === true ? [] : UNFINISHED_STATES
+  const ofTopic = (await describeTopics(cluster, topic === undefined ? [] : [topic])).flatMap(
+    ({ name, partitions }) => partitions.map(({ partition }) => ({ topic: name, partition })),
+  )
+  const before = await openIn(world, cluster, ofTopic, false)
+  const found = (await findTransactions(cluster, states)).filter(
+    ({ partitions }) => topic === undefined || partitions.some((one) => one.topic === topic),
+  )
+  const open = await openIn(world, cluster, [...ofTopic, ...found.flatMap((one) => one.partitions)])
+  const known = new Set(found.map(({ producerId }) => producerId))
+  // One that began or ended while the coordinators were asked is not unlisted.
+  const unlisted = [...open].flatMap(([producerId, partitions]): Shown[] => {
+    const lasting = partitions.filter((one) =>
+      before
+        .get(producerId)
+        ?.some((b) => keyOf(b) === keyOf(one) && b.firstOffset === one.firstOffset),
+    )
+    if (known.has(producerId) || lasting[0] === undefined) return []
+    return [
+      {
+        ...{ transactionalId: null, state: 'Unlisted', coordinator: null, producerId },
+        ...{ producerEpoch: lasting[0].producerEpoch, timeoutMs: null, startTimeMs: null },
+        partitions: lasting.map((one) => partitionOf(one, one)),
+      },
+    ]
+  })
+  return [...found.map((one) => shownOf(one, open)), ...unlisted]
+}
+
+/** By producer id. */
+async function openIn(
+  world: DataWorld,
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  warns = true,
+): Promise<ReadonlyMap<number, readonly OpenInPartition[]>> {
+  const { open, denied } = await findOpenIn(cluster, partitions)
+  if (warns && denied.length > 0) {
+    world.say(`warning: no offsets are shown for ${denied.join(', ')}; they need the Read ACL`)
+  }
+  return Map.groupBy(open, ({ producerId }) => producerId)
+}
+
+function shownOf(
+  found: TransactionDescription,
+  open: ReadonlyMap<number, readonly OpenInPartition[]>,
+): Shown {
+  const own = new Map(open.get(found.producerId)?.map((one) => [keyOf(one), one]))
+  return {
+    ...found,
+    startTimeMs: found.startTimeMs < 0 ? null : found.startTimeMs,
+    partitions: found.partitions.toSorted(byPlace).map((at) => partitionOf(at, own.get(keyOf(at)))),
+  }
+}
+
+function partitionOf(at: TopicPartition, open: OpenInPartition | undefined): ShownPartition {
+  const { firstOffset = null, highWatermark = null, holdsBack = false } = open ?? {}
+  return { topic: at.topic, partition: at.partition, firstOffset, highWatermark, holdsBack }
+}
+
+const seconds = (ms: number): string => `${Math.max(0, Math.round(ms / 100) / 10)} s`
+
+function openFor({ state, startTimeMs }: Shown, nowMs: number): string {
+  const isOpen = UNFINISHED_STATES.includes(state) && startTimeMs !== null
+  return isOpen ? seconds(nowMs - startTimeMs) : '-'
+}
+
+function listTable(shown: readonly Shown[], nowMs: number): string {
+  const rows = shown.map((one): Cell[] => {
+    const held = one.partitions.filter(({ holdsBack }) => holdsBack)
+    const places = held
+      .slice(0, PLACES_SHOWN_MAX)
+      .map(({ topic, partition, firstOffset }) => `${topic}-${partition} at ${firstOffset}`)
+    if (held.length > places.length) places.push(`${held.length - places.length} more`)
+    const timeout = one.timeoutMs === null ? '-' : seconds(one.timeoutMs)
+    const { transactionalId, state, producerId } = one
+    return [
+      transactionalId ?? '-',
+      state,
+      producerId,
+      openFor(one, nowMs),
+      timeout,
+      places.join(', '),
+    ]
+  })
+  return textTable(
+    ['transactional id', 'state', 'producer', 'open for', 'timeout', 'holds back'],
+    rows,
+  )
+}
+
+function described(shown: Shown, nowMs: number): string {
+  const { startTimeMs, partitions } = shown
+  const lines = [
+    `transactional id  ${visibleText(shown.transactionalId ?? '')}`,
+    `state             ${shown.state}`,
+    `producer          ${shown.producerId}, epoch ${shown.producerEpoch}`,
+    `coordinator       node ${shown.coordinator}`,
+    `timeout           ${seconds(shown.timeoutMs ?? 0)}`,
+    ...(startTimeMs === null ? [] : [`started           ${formatLocalTime(startTimeMs)}`]),
+  ]
+  if (!UNFINISHED_STATES.includes(shown.state)) return `${lines.join('\n')}\n`
+  const rows = partitions.map(({ topic, partition, firstOffset, highWatermark, holdsBack }) => [
+    ...[topic, partition, firstOffset ?? '-', highWatermark ?? '-'],
+    firstOffset === null ? '-' : holdsBack ? 'yes' : 'no',
+  ])
+  const head = ['topic', 'partition', 'first offset', 'high watermark', 'holds back']
+  return [...lines, `open for          ${openFor(shown, nowMs)}`, '', textTable(head, rows)].join(
+    '\n',
+  )
+}

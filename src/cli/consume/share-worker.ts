@@ -1,0 +1,223 @@
+// `chronik consume --share`: a worker of a queue. It accepts a record only after printing it, or after a command has processed it.
+
+import { Failure } from '../../base/failure.ts'
+import { describeConfig } from '../../client/admin-configs.ts'
+import { describeGroup } from '../../client/admin-groups.ts'
+import { isTransient, KafkaError } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
+import { findShareOffsets } from '../../client/share/admin-share-offsets.ts'
+import { ShareConsumer, type SharedRecord } from '../../client/share/share-consumer.ts'
+import type { ChildExit } from '../../env/node/child-process.ts'
+import type { RunningJob } from '../../env/node/run-job.ts'
+import { REPEAT_MS } from '../../env/node/signals.ts'
+import { plural } from '../amounts.ts'
+import type { Plan, SharePlan } from '../consume-plan.ts'
+import type { DataWorld } from '../data-world.ts'
+
+/** EX_DATAERR of sysexits.h. Shells, interpreters and crashes do not exit with it by accident. */
+export const REJECT_EXIT_CODE = 65
+
+const POLL_MS = 200
+const RECORDS_PER_POLL = 500
+const PAST = { accept: 'accepted', release: 'released', reject: 'rejected' } as const
+
+type Verdict = keyof typeof PAST
+
+export interface ShareWorkerOptions {
+  readonly world: DataWorld
+  readonly cluster: Cluster
+  readonly plan: Plan
+  readonly share: SharePlan
+  readonly partitions: readonly TopicPartition[]
+  /** The command that makes the group start at the earliest offset. */
+  readonly startEarliest: string
+}
+
+export class ShareWorker {
+  readonly #options: ShareWorkerOptions
+  readonly #consumer: ShareConsumer
+  readonly #counts = { accept: 0, release: 0, reject: 0 }
+  #deliveries = 0
+  #unconfirmed = 0
+  #job: RunningJob | undefined
+  #stoppedAtMs: number | undefined
+
+  constructor(options: ShareWorkerOptions) {
+    const { cluster, plan, share, partitions } = options
+    this.#options = options
+    this.#consumer = new ShareConsumer(cluster, {
+      groupId: share.groupId,
+      topics: [...new Set(partitions.map(({ topic }) => topic))],
+      // A record that is acquired and never processed would use up one of its deliveries.
+      exact: share.command !== undefined || plan.max < Infinity,
+      renewLocks: true,
+    })
+  }
+
+  async run(): Promise<void> {
+    const { world, plan } = this.#options
+    if (!plan.quiet) await this.#explainStart()
+    const off = world.onStop(() => this.#stop())
+    try {
+      await this.#work()
+    } finally {
+      await this.#consumer.close().finally(off)
+      if (!plan.quiet && !world.output.isClosed) world.say(this.#summary())
+    }
+  }
+
+  async #work(): Promise<void> {
+    const { world, plan, share } = this.#options
+    while (this.#deliveries < plan.max && !world.output.isClosed) {
+      if (this.#stoppedAtMs !== undefined) {
+        // A script that goes on must not take a part for the whole.
+        if (plan.untilEnd) throw new Failure('stopped before the queue was empty')
+        return
+      }
+      const wanted = share.command === undefined ? RECORDS_PER_POLL : 1
+      const records = await this.#poll(Math.min(wanted, plan.max - this.#deliveries))
+      if (records.length === 0) {
+        if (plan.untilEnd && (await this.#isDrained())) return
+      } else if (share.command === undefined) {
+        await this.#print(records.slice(0, plan.max - this.#deliveries))
+      } else {
+        for (const record of records) {
+          if (this.#stoppedAtMs !== undefined || this.#deliveries >= plan.max) break
+          await this.#execute(share.command, record)
+        }
+      }
+    }
+  }
+
+  /** A worker outlasts an outage of the cluster, unless a script waits for its end. */
+  async #poll(recordsMax: number): Promise<SharedRecord[]> {
+    const { world, plan } = this.#options
+    try {
+      return await this.#consumer.poll(POLL_MS, recordsMax)
+    } catch (error) {
+      if (!isTransient(error) || plan.untilEnd || !(error instanceof Error)) throw error
+      world.say(`warning: ${error.message}; trying again`)
+      return []
+    }
+  }
+
+  async #print(records: readonly SharedRecord[]): Promise<void> {
+    const { world, plan } = this.#options
+    await world.output.write(Buffer.concat(records.map((record) => plan.print(record))))
+    // It is not known how many of them the reader got. Closing the session releases them all.
+    if (!world.output.isClosed) await this.#acknowledge(records, 'accept')
+  }
+
+  async #execute(command: NonNullable<SharePlan['command']>, record: SharedRecord): Promise<void> {
+    const { world, plan } = this.#options
+    this.#job = world.startJob({
+      program: command.program,
+      args: command.args,
+      input: command.input(record),
+      environment: {
+        RECORD_TOPIC: record.topic,
+        RECORD_PARTITION: `${record.partition}`,
+        RECORD_OFFSET: `${record.offset}`,
+        RECORD_TIMESTAMP: `${record.timestampMs}`,
+        RECORD_DELIVERY_COUNT: `${record.deliveryCount}`,
+      },
+    })
+    const exit = await this.#job.exit
+    this.#job = undefined
+    const verdict = verdictOf(exit)
+    await this.#acknowledge([record], verdict)
+    if (exit.error !== undefined) {
+      throw new Failure(
+        `can't run ${command.program}: ${exit.error} (--exec takes a program and its arguments as separate words, and uses no shell)`,
+      )
+    }
+    if (verdict === 'accept' || plan.quiet) return
+    const how = exit.code === null ? `was ended by ${exit.signal}` : `exited with ${exit.code}`
+    world.say(
+      `${PAST[verdict]} ${placeOf(record)} (delivery ${record.deliveryCount}): ${command.program} ${how}`,
+    )
+  }
+
+  async #acknowledge(records: readonly SharedRecord[], verdict: Verdict): Promise<void> {
+    const outcomes = await Promise.all(
+      records.map((record) => this.#consumer.acknowledge(record, verdict)),
+    )
+    const failed = outcomes.flatMap((outcome, i) =>
+      outcome.kind === 'confirmed' ? [] : [{ record: records[i]!, message: outcome.message }],
+    )
+    this.#deliveries += records.length
+    this.#counts[verdict] += records.length - failed.length
+    this.#unconfirmed += failed.length
+    const [first] = failed
+    if (first === undefined) return
+    const more = failed.length > 1 ? ` and ${plural(failed.length - 1, 'other record')}` : ''
+    this.#options.world.say(
+      `warning: ${placeOf(first.record)}${more} may be delivered again, because the acknowledgement was not confirmed: ${first.message}`,
+    )
+  }
+
+  /** Records that other workers hold, or that wait for a retry, count as unfinished. */
+  async #isDrained(): Promise<boolean> {
+    const { cluster, share, partitions } = this.#options
+    const offsets = await findShareOffsets(cluster, share.groupId)
+    const lags = new Map(offsets.map((one) => [keyOf(one), one.lag]))
+    return partitions.every((partition) => lags.get(keyOf(partition)) === 0)
+  }
+
+  /** Unlike `chronik consume` otherwise, a new share group skips the records that are already there. */
+  async #explainStart(): Promise<void> {
+    const { world, cluster, share, startEarliest } = this.#options
+    try {
+      const name = share.groupId
+      const configs = await describeConfig(cluster, { type: 'group', name })
+      const reset = configs.find((config) => config.name === 'share.auto.offset.reset')
+      if (reset?.isDefault !== true || (await exists(cluster, name))) return
+      world.say(
+        `${name} is a new share group, so it receives only records that are produced from now on ` +
+          `(to include older records, stop its workers and run ${startEarliest})`,
+      )
+    } catch (error) {
+      // A worker needs no ACL for configs. Whatever else is wrong, joining the group reports it.
+      if (!(error instanceof KafkaError)) throw error
+    }
+  }
+
+  /** The first signal lets the current record finish; a second one gives up. */
+  #stop(): void {
+    const { world, cluster } = this.#options
+    const nowMs = world.env.clock.monotonicMs()
+    this.#stoppedAtMs ??= nowMs
+    this.#consumer.wakeUp()
+    if (nowMs - this.#stoppedAtMs < REPEAT_MS) return
+    if (this.#job === undefined) cluster.close()
+    else this.#job.kill()
+  }
+
+  #summary(): string {
+    const { accept, release, reject } = this.#counts
+    const others = Object.entries({
+      released: release,
+      rejected: reject,
+      'not confirmed': this.#unconfirmed,
+    }).flatMap(([word, count]) => (count === 0 ? [] : [`${count} ${word}`]))
+    return [`${plural(accept, 'record')} accepted`, ...others].join(', ')
+  }
+}
+
+function verdictOf({ code }: ChildExit): Verdict {
+  return code === 0 ? 'accept' : code === REJECT_EXIT_CODE ? 'reject' : 'release'
+}
+
+function placeOf({ topic, partition, offset }: SharedRecord): string {
+  return `${topic}-${partition} at offset ${offset}`
+}
+
+async function exists(cluster: Cluster, groupId: string): Promise<boolean> {
+  try {
+    return (await describeGroup(cluster, groupId)).state !== 'Dead'
+  } catch (error) {
+    if (error instanceof KafkaError && error.error === 'GROUP_ID_NOT_FOUND') return false
+    throw error
+  }
+}

@@ -1,0 +1,210 @@
+// `chronik produce --transaction`: writes the whole input in one transaction, so that `read_committed` consumers see all of it or
+// nothing. It commits in one place, and only after the input has ended and every record is acknowledged.
+
+import { Failure } from '../../base/failure.ts'
+import { KafkaError, RequestError } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import type { ProducerOptions } from '../../client/producer-options.ts'
+import { untilMarkersWritten } from '../../client/transactions/open-transactions.ts'
+import { TransactionError } from '../../client/transactions/transaction-error.ts'
+import { TransactionalProducer } from '../../client/transactions/transactional-producer.ts'
+import { REPEAT_MS } from '../../env/node/signals.ts'
+import type { DataWorld } from '../data-world.ts'
+import type { InputFormat } from '../record-input.ts'
+import { InputSender } from './input-sender.ts'
+
+export interface TransactionPlan {
+  /** Undefined: a new one for each run, so that two runs never fence each other. */
+  readonly transactionalId: string | undefined
+  /** Undefined: by the size of the input. */
+  readonly timeoutMs: number | undefined
+  readonly producer: Partial<ProducerOptions>
+  readonly quiet: boolean
+  /** Another command for the same cluster. */
+  readonly suggest: (words: string, ...operands: string[]) => string
+}
+
+/** One prefixed ACL covers every run. */
+export const TRANSACTIONAL_ID_PREFIX = 'chronik-produce-'
+
+const TIMEOUT_MS_MIN = 60_000
+/** The default of transaction.max.timeout.ms. */
+const TIMEOUT_MS_MAX = 900_000
+/** Far slower than any healthy cluster. The timeout should be short all the same: it is how long a killed run holds up readers. */
+const BYTES_PER_MS = 1000
+const STOPPED = 'stopped before the commit'
+
+export async function produceInTransaction(
+  world: DataWorld,
+  cluster: Cluster,
+  format: InputFormat,
+  plan: TransactionPlan,
+): Promise<void> {
+  await new TransactionRun(world, cluster, format, plan).run()
+}
+
+class TransactionRun {
+  readonly #world: DataWorld
+  readonly #cluster: Cluster
+  readonly #format: InputFormat
+  readonly #plan: TransactionPlan
+  readonly #id: string
+  readonly #timeoutMs: number
+  readonly #producer: TransactionalProducer
+  readonly #sender: InputSender
+  /** Rejects with the reason to give up before the commit. */
+  readonly #cancelled = Promise.withResolvers<never>()
+  #stoppedAtMs: number | undefined
+
+  constructor(world: DataWorld, cluster: Cluster, format: InputFormat, plan: TransactionPlan) {
+    this.#world = world
+    this.#cluster = cluster
+    this.#format = format
+    this.#plan = plan
+    const suffix = Buffer.from(world.env.random.bytes(8)).toString('hex')
+    this.#id = plan.transactionalId ?? `${TRANSACTIONAL_ID_PREFIX}${suffix}`
+    const seconds = Math.floor((world.inputFile?.bytes ?? 0) / BYTES_PER_MS / 1000)
+    this.#timeoutMs = plan.timeoutMs ?? Math.min(TIMEOUT_MS_MIN + seconds * 1000, TIMEOUT_MS_MAX)
+    this.#producer = new TransactionalProducer(cluster, {
+      transactionalId: this.#id,
+      transactionTimeoutMs: this.#timeoutMs,
+      timeoutMs: cluster.requestTimeoutMs,
+      producer: plan.producer,
+    })
+    this.#sender = new InputSender(world, format, plan.quiet)
+  }
+
+  async run(): Promise<void> {
+    await this.#begin()
+    const off = this.#world.onStop(() => this.#stop())
+    try {
+      await this.#sendAll()
+      await this.#producer.commit()
+    } catch (error) {
+      throw await this.#giveUp(error)
+    } finally {
+      off()
+      this.#producer.close()
+    }
+    await this.#awaitMarkers()
+    if (this.#plan.quiet) return
+    this.#world.say(`${this.#sender.tally.summary} committed to ${this.#format.topic}`)
+  }
+
+  async #begin(): Promise<void> {
+    try {
+      await this.#producer.init()
+      await this.#producer.begin()
+    } catch (error) {
+      this.#producer.close()
+      if (!(error instanceof TransactionError)) throw error
+      throw new Failure(`${this.#explained(error)}\nnothing was written`, { cause: error })
+    }
+  }
+
+  /** Resolves only if the input has ended and every record is acknowledged. */
+  async #sendAll(): Promise<void> {
+    const { timers } = this.#world.env
+    let deadline: { cancel(): void } | undefined
+    const tooLong = new Failure(
+      `the input took longer than the transaction timeout of ${this.#timeoutMs / 1000} s; raise it with --transaction-timeout`,
+    )
+    const sent = async (): Promise<void> => {
+      await this.#sender.sendAll({
+        whenRoom: () => this.#producer.whenRoom(),
+        send: (record) => {
+          if (this.#sender.isStopped) throw new Failure(STOPPED)
+          // The coordinator's clock starts with the first record too.
+          deadline ??= timers.after(this.#timeoutMs, () => this.#cancelled.reject(tooLong))
+          const result = this.#producer.send(record)
+          // The input may be idle, and so never look at the result.
+          result.catch((error: unknown) => this.#cancelled.reject(this.#producer.failure ?? error))
+          return result
+        },
+      })
+      await this.#producer.flush()
+      if (!this.#sender.hasEnded) throw this.#producer.failure ?? new Failure(STOPPED)
+    }
+    try {
+      await Promise.race([this.#cancelled.promise, sent()])
+    } finally {
+      deadline?.cancel()
+      this.#sender.finish()
+    }
+    if (this.#stoppedAtMs !== undefined) throw new Failure(STOPPED)
+  }
+
+  /** Aborts if that is still possible, and returns what to tell. */
+  async #giveUp(error: unknown): Promise<unknown> {
+    this.#sender.stop()
+    const describe = this.#plan.suggest('transaction describe', this.#id)
+    if (error instanceof TransactionError && error.kind === 'unknown') {
+      return new Failure(
+        `${error.message}\nthe outcome is unknown: either all records are committed or none is. ` +
+          `Before you send them again, run ${describe}; CompleteCommit means that they are committed`,
+        { cause: error },
+      )
+    }
+    const isOver = await this.#abort()
+    if (!(error instanceof Failure || error instanceof TransactionError)) return error
+    const lines = [
+      error instanceof TransactionError ? this.#explained(error) : error.message,
+      'nothing was committed',
+    ]
+    if (!isOver) {
+      lines.push(
+        `the transaction may hold up read_committed consumers for up to ${this.#timeoutMs / 1000} s; ` +
+          `${this.#plan.suggest('transaction abort', this.#id)} ends it sooner`,
+      )
+    }
+    return new Failure(lines.join('\n'), { cause: error })
+  }
+
+  /** False if the transaction may still be open. */
+  async #abort(): Promise<boolean> {
+    try {
+      await this.#producer.abort()
+    } catch (error) {
+      if (!(error instanceof TransactionError)) throw error
+      return error.kind === 'fenced'
+    }
+    await this.#awaitMarkers()
+    return true
+  }
+
+  /** So that a consumer that a script starts next finds the last stable offset behind these records. */
+  async #awaitMarkers(): Promise<void> {
+    if (this.#stoppedAtMs !== undefined) return
+    try {
+      await untilMarkersWritten(this.#cluster, this.#id)
+    } catch (error) {
+      // The transaction's outcome is certain by now, and must not be reported as a failure.
+      if (!(error instanceof KafkaError || error instanceof RequestError)) throw error
+      this.#world.say('warning: consumers may see the end of the transaction only after a delay')
+    }
+  }
+
+  #stop(): void {
+    const nowMs = this.#world.env.clock.monotonicMs()
+    this.#stoppedAtMs ??= nowMs
+    this.#cancelled.reject(new Failure(STOPPED))
+    if (nowMs - this.#stoppedAtMs >= REPEAT_MS) this.#producer.close()
+  }
+
+  #explained({ error, kind, message }: TransactionError): string {
+    if (kind === 'fenced' || error === 'INVALID_PRODUCER_EPOCH' || error === 'INVALID_TXN_STATE') {
+      return `${message} (the transaction timed out or was aborted, or another producer took over the id ${this.#id})`
+    }
+    if (error === 'INVALID_TRANSACTION_TIMEOUT') {
+      return `${message} (${this.#timeoutMs / 1000} s exceeds the cluster's transaction.max.timeout.ms; lower --transaction-timeout)`
+    }
+    if (error === 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED') {
+      const ids =
+        this.#plan.transactionalId === undefined
+          ? `the transactional ids with the prefix ${TRANSACTIONAL_ID_PREFIX}, or on one that you give with --transactional-id`
+          : 'this transactional id'
+      return `${message} (your principal needs the Write ACL on ${ids})`
+    }
+    return message
+  }
+}

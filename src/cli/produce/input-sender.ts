@@ -1,0 +1,185 @@
+// Reads the input of `chronik produce`, hands its records to a producer, shows the progress, and counts what became of them.
+
+import { Failure } from '../../base/failure.ts'
+import { type Produced, ProduceError } from '../../client/produce-batch.ts'
+import type { ProducerRecord } from '../../client/producer-placement.ts'
+import { bytesText, plural } from '../amounts.ts'
+import type { DataWorld } from '../data-world.ts'
+import { type InputFormat, inputRecords } from '../record-input.ts'
+import type { Remark } from '../table-records.ts'
+
+interface RecordSink {
+  whenRoom(): Promise<void>
+  send(record: ProducerRecord): Promise<Produced>
+}
+
+export class InputSender {
+  readonly tally = new Tally()
+  readonly #world: DataWorld
+  readonly #format: InputFormat
+  readonly #quiet: boolean
+  readonly #reading: Reading
+  readonly #progress: Progress
+
+  constructor(world: DataWorld, format: InputFormat, quiet: boolean) {
+    this.#world = world
+    this.#format = format
+    this.#quiet = quiet
+    this.#reading = new Reading(world)
+    this.#progress = new Progress(world, quiet)
+  }
+
+  /** The input came to its own end, and all its records were handed over. */
+  get hasEnded(): boolean {
+    return this.#reading.ended
+  }
+
+  get isStopped(): boolean {
+    return this.#reading.stopped
+  }
+
+  /** Returns early after `stop`, or once a record has failed. Throws Failure for invalid input. */
+  async sendAll(producer: RecordSink): Promise<void> {
+    const { tally } = this
+    const [world, reading] = [this.#world, this.#reading]
+    if (world.inputIsTerminal && !this.#quiet) {
+      world.say(`each line becomes a record in ${this.#format.topic}; press Ctrl-D to finish`)
+    }
+    const remark: Remark = (text, kind) => {
+      if (kind === 'warning') world.say(`warning: ${text}`)
+      else if (!this.#quiet) world.say(text)
+    }
+    const parts = (): string[] => [reading.share, tally.summary].filter((part) => part !== '')
+    for await (const records of inputRecords(reading.chunks(), this.#format, {
+      isCut: () => reading.stopped,
+      remark,
+    })) {
+      for (const record of records) {
+        if (tally.first !== undefined) return
+        await producer.whenRoom()
+        producer.send(record).then(
+          () => tally.add(record),
+          (error: unknown) => tally.failed(error),
+        )
+      }
+      this.#progress.show(() => parts().join(', '))
+    }
+    reading.ended = !reading.stopped
+  }
+
+  /** Ends the input early. */
+  stop(): void {
+    this.#reading.stopped = true
+    this.#world.stopInput()
+  }
+
+  /** Removes the progress line. */
+  finish(): void {
+    this.#progress.end()
+  }
+}
+
+/** Goes through a file, and fails before anything of it is written. */
+export async function checkInputFile(
+  world: DataWorld,
+  format: InputFormat,
+  quiet: boolean,
+): Promise<void> {
+  const reading = new Reading(world)
+  const progress = new Progress(world, quiet)
+  try {
+    for await (const _ of inputRecords(reading.chunks(), format)) {
+      progress.show(() => `checking ${reading.share}`)
+    }
+  } catch (error) {
+    if (error instanceof Failure) error.message += '\nnothing was written'
+    throw error
+  } finally {
+    progress.end()
+  }
+}
+
+/** Where we are in the input. */
+class Reading {
+  readonly #world: DataWorld
+  #bytes = 0
+  /** By Ctrl-C. */
+  stopped = false
+  /** Everything was read. */
+  ended = false
+
+  constructor(world: DataWorld) {
+    this.#world = world
+  }
+
+  async *chunks(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of this.#world.inputFile?.read() ?? this.#world.input) {
+      if (this.stopped) return
+      this.#bytes += chunk.length
+      yield chunk
+    }
+  }
+
+  /** `40%`; empty where the size is not known. */
+  get share(): string {
+    const size = this.#world.inputFile?.bytes ?? 0
+    return size === 0 ? '' : `${Math.min(100, Math.floor((100 * this.#bytes) / size))}%`
+  }
+}
+
+const PROGRESS_MS = 500
+
+/** A line that says how far it is, now and then. */
+class Progress {
+  readonly #world: DataWorld
+  readonly #quiet: boolean
+  #nextMs: number
+
+  constructor(world: DataWorld, quiet: boolean) {
+    this.#world = world
+    this.#quiet = quiet || world.progress === undefined
+    this.#nextMs = world.env.clock.monotonicMs() + PROGRESS_MS
+  }
+
+  show(text: () => string): void {
+    if (this.#quiet) return
+    const nowMs = this.#world.env.clock.monotonicMs()
+    if (nowMs < this.#nextMs) return
+    this.#nextMs = nowMs + PROGRESS_MS
+    this.#world.progress?.(text())
+  }
+
+  end(): void {
+    if (!this.#quiet) this.#world.progress?.('')
+  }
+}
+
+/** What became of the records. */
+class Tally {
+  written = 0
+  bytes = 0
+  refused = 0
+  unknown = 0
+  first: ProduceError | undefined
+
+  add({ key, value }: ProducerRecord): void {
+    this.written++
+    this.bytes += (key?.length ?? 0) + (value?.length ?? 0)
+  }
+
+  failed(error: unknown): void {
+    if (!(error instanceof ProduceError)) throw error
+    this.first ??= error
+    if (error.outcome === 'refused') this.refused++
+    else this.unknown++
+  }
+
+  get fates(): string {
+    const { written, refused, unknown } = this
+    return `${plural(written, 'record')} written, ${refused} not written, ${unknown} may have been written`
+  }
+
+  get summary(): string {
+    return `${plural(this.written, 'record')}, ${bytesText(this.bytes)}`
+  }
+}

@@ -1,0 +1,115 @@
+// Runs the commands that talk to a cluster against a simulated one, in simulated time.
+
+import assert from 'node:assert/strict'
+import { Failure } from '../../base/failure.ts'
+import type { SimCluster } from '../../server/testing/sim-cluster.ts'
+import { command as consume } from '../commands/consume.ts'
+import { command as group } from '../commands/group.ts'
+import { command as produce } from '../commands/produce.ts'
+import { command as transaction } from '../commands/transaction.ts'
+import type { DataWorld } from '../data-world.ts'
+
+export interface SimSetting {
+  readonly input?: string
+  /** After `input` the pipe stays open. */
+  readonly open?: boolean
+  /** The reader of the output is gone. */
+  readonly brokenPipe?: boolean
+  readonly startJob?: DataWorld['startJob']
+}
+
+export interface SimResult {
+  readonly code: number
+  readonly out: string
+  /** The messages, and then the failure. */
+  readonly said: string
+}
+
+export interface SimProcess {
+  /** Lets the time pass until the command has ended. */
+  result(): Promise<SimResult>
+  /** Ctrl-C. */
+  stop(): void
+  /** SIGKILL. */
+  kill(): void
+}
+
+const COMMANDS = { consume, group, produce, transaction }
+
+export class SimCommands {
+  readonly #cluster: SimCluster
+  #started = 0
+
+  constructor(cluster: SimCluster) {
+    this.#cluster = cluster
+  }
+
+  run(line: string, setting: SimSetting = {}): Promise<SimResult> {
+    return this.start(line, setting).result()
+  }
+
+  /** What a command printed that must succeed. */
+  async out(line: string, setting: SimSetting = {}): Promise<string> {
+    const { code, out, said } = await this.run(line, setting)
+    assert.equal(code, 0, `${line}: ${said}`)
+    return out
+  }
+
+  start(line: string, setting: SimSetting = {}): SimProcess {
+    const host = this.#cluster.simulation.host(`shell-${++this.#started}`)
+    const [out, said] = [[] as string[], [] as string[]]
+    const inputEnded = Promise.withResolvers<void>()
+    let onStop = (): void => assert.fail('the command does not listen for Ctrl-C')
+    const output = {
+      isClosed: false,
+      write: (text: string | Uint8Array): Promise<void> => {
+        if (setting.brokenPipe === true) output.isClosed = true
+        else out.push(Buffer.from(text).toString())
+        return Promise.resolve()
+      },
+    }
+    const world: DataWorld = {
+      environment: { CHRONIK_BOOTSTRAP: 'node-1:9092' },
+      env: host.boot(),
+      absolute: (path) => path,
+      readFile: () => assert.fail('no file is read'),
+      writeSecret: () => assert.fail('no file is written'),
+      readSecret: () => assert.fail('no secret is read'),
+      input: (async function* () {
+        yield Buffer.from(setting.input ?? '')
+        if (setting.open === true) await inputEnded.promise
+      })(),
+      stopInput: inputEnded.resolve,
+      inputFile: undefined,
+      inputIsTerminal: false,
+      output,
+      say: (text) => said.push(text),
+      progress: undefined,
+      ask: undefined,
+      askSecret: undefined,
+      startJob: setting.startJob ?? (() => assert.fail('no program is run')),
+      onStop: (listener) => {
+        onStop = listener
+        return () => undefined
+      },
+    }
+    const [name = '', ...args] = line.split(' ')
+    const command = COMMANDS[name as keyof typeof COMMANDS](() => world).exitOverride()
+    const exit = command.parseAsync(args, { from: 'user' }).then(
+      () => 0,
+      (error: unknown) => {
+        if (!(error instanceof Failure)) throw error
+        said.push(error.message)
+        return error.exitCode
+      },
+    )
+    return {
+      result: async () => {
+        const code = await this.#cluster.settle(exit, 200_000)
+        return { code, out: out.join(''), said: said.join('\n') }
+      },
+      stop: () => onStop(),
+      kill: () => host.kill(),
+    }
+  }
+}
