@@ -29,6 +29,7 @@ export const clients: readonly ClientRow[] = [
     runs:
       'TopicCommand, ConfigCommand, ConsoleProducer, ConsoleConsumer, ProducerPerformance, ConsumerPerformance, ' +
       'VerifiableProducer, VerifiableConsumer, GetOffsetShell, ConsumerGroupCommand, LogDirsCommand, ' +
+      'ConsoleShareConsumer, ShareGroupCommand, GroupsCommand, ' +
       'DeleteRecordsCommand, BrokerApiVersionsCommand, FeatureCommand, DumpLogSegments',
   },
   {

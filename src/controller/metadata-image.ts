@@ -138,4 +138,3 @@ export const METADATA_LOG_DIRECTORY = `${METADATA_TOPIC}-0`
 
 export const OFFSETS_TOPIC = '__consumer_offsets'
 export const TRANSACTIONS_TOPIC = '__transaction_state'
-export const INTERNAL_TOPICS: readonly string[] = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC]

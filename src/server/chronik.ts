@@ -19,6 +19,7 @@ import { CallMethod } from '../cluster/methods.ts'
 import { PlaceTaken } from '../cluster/formation.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 import { RaftLogHost } from '../replicated/raft-log-host.ts'
+import type { ShareStatePort } from '../protocol/share-state-port.ts'
 import type { LogHost, ReplicatedLog } from '../replicated/replicated-log.ts'
 import type { Store } from '../storage/store.ts'
 import type { TierAdmin } from '../tiering/tier-admin.ts'
@@ -226,7 +227,9 @@ async function startParts(options: ChronikOptions, closing: Closing): Promise<Pa
 
   options.observer?.follows?.(controller)
 
-  const groups = openGroups(env, { controller, host }, closing)
+  // The group coordinator gets its first partition when the broker opens.
+  const shareState = (): ShareStatePort => broker.share.state
+  const groups = openGroups(env, { controller, host, shareState }, closing)
   const objects = await openObjectStorage({
     ...{ env, nodeId, config, dataDir, controller, metrics, closing, bounds: options.tiering },
   })
@@ -346,13 +349,22 @@ function followLevel(parts: {
 
 function openGroups(
   env: Env,
-  { controller, host }: { readonly controller: MetadataView; readonly host: LogHost },
+  {
+    controller,
+    host,
+    shareState,
+  }: {
+    readonly controller: MetadataView
+    readonly host: LogHost
+    readonly shareState: () => ShareStatePort
+  },
   closing: Closing,
 ): GroupCoordinator {
   const groups = new GroupCoordinator({
     env,
     configs: () => controller.brokerConfigs(),
     metadata: groupMetadata(controller, host),
+    shareState,
   })
   closing.add('groups', () => groups.close())
   return groups

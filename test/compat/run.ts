@@ -34,6 +34,7 @@ import { packagesSuite } from './suites/packages.ts'
 import { prometheusSuite } from './suites/prometheus.ts'
 import { quotasSuite } from './suites/quotas.ts'
 import { quickstartSuite } from './suites/quickstart.ts'
+import { shareToolsSuite } from './suites/share-tools.ts'
 import { storeSuites } from './suites/stores.ts'
 import { tieringSuite } from './suites/tiering.ts'
 import { toolsSuite } from './suites/tools.ts'
@@ -42,6 +43,7 @@ const suites: readonly Suite[] = [
   kcatSuite,
   ...librarySuites,
   toolsSuite,
+  shareToolsSuite,
   groupsSuite,
   compactionSuite,
   packagesSuite,

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { brokerConfigs } from './broker-configs.ts'
 import type { AnyConfigDefinition } from './definition.ts'
+import { groupConfigs } from './group-configs.ts'
 import { groupDefaultConfigs } from './group-default-configs.ts'
 import { topicConfigs } from './topic-configs.ts'
 
@@ -52,9 +53,9 @@ test('every config that can be set is read by the node', () => {
   // The defaults and bounds of group configs take effect through those.
   const unread = (name: string) =>
     !isRead(name) && !KEPT_ANYWAY.has(name) && !Object.hasOwn(groupDefaultConfigs, name)
-  const settable = [...Object.entries(brokerConfigs), ...Object.entries(topicConfigs)].filter(
-    ([, definition]) => canBeSet(definition),
-  )
+  const settable = [brokerConfigs, topicConfigs, groupConfigs]
+    .flatMap((table) => Object.entries<AnyConfigDefinition>(table))
+    .filter(([, definition]) => canBeSet(definition))
   assert.ok(settable.length > 35, `only ${settable.length} configs can be set`)
   assert.deepEqual(
     settable.map(([name]) => name).filter((name) => unread(name)),

@@ -1,7 +1,49 @@
 // The handlers of share group membership and administration (KIP-932), with the ACL operations that each needs.
 
+import { APIS } from '../../protocol/apis.ts'
+import { AclOperation } from '../../security/rights.ts'
+import { served } from '../dispatcher.ts'
+import { AlterShareGroupOffsetsHandler } from '../handlers/share-groups/alter-offsets.ts'
+import { DeleteShareGroupOffsetsHandler } from '../handlers/share-groups/delete-offsets.ts'
+import { ShareGroupDescribeHandler } from '../handlers/share-groups/describe.ts'
+import { DescribeShareGroupOffsetsHandler } from '../handlers/share-groups/describe-offsets.ts'
+import { ShareGroupHeartbeatHandler } from '../handlers/share-groups/heartbeat.ts'
 import type { Services } from '../services.ts'
 
-export function shareGroupApis(_services: Services) {
-  return {}
+const { read, describe, delete: remove } = AclOperation
+
+export function shareGroupApis(services: Services) {
+  return {
+    ShareGroupHeartbeat: served(
+      APIS.ShareGroupHeartbeat,
+      new ShareGroupHeartbeatHandler(services),
+      {
+        each: { group: [read], topic: [describe] },
+      },
+    ),
+    ShareGroupDescribe: served(APIS.ShareGroupDescribe, new ShareGroupDescribeHandler(services), {
+      each: { group: [describe] },
+    }),
+    DescribeShareGroupOffsets: served(
+      APIS.DescribeShareGroupOffsets,
+      new DescribeShareGroupOffsetsHandler(services),
+      {
+        each: { group: [describe], topic: [describe] },
+      },
+    ),
+    AlterShareGroupOffsets: served(
+      APIS.AlterShareGroupOffsets,
+      new AlterShareGroupOffsetsHandler(services),
+      {
+        each: { group: [read], topic: [read] },
+      },
+    ),
+    DeleteShareGroupOffsets: served(
+      APIS.DeleteShareGroupOffsets,
+      new DeleteShareGroupOffsetsHandler(services),
+      {
+        each: { group: [remove], topic: [read] },
+      },
+    ),
+  }
 }

@@ -19,6 +19,8 @@ const CHANGES = {
   offsetsReset: ['offsets.reset', 'offsets committed from outside the group', 'offsets'],
   offsetsDeleted: ['offsets.delete', 'committed offsets deleted', 'partitions'],
   transactionsAborted: ['transaction.abort', 'transactions aborted', 'transactions'],
+  shareOffsetsReset: ['offsets.reset', 'start offsets of a share group set', 'offsets'],
+  shareOffsetsDeleted: ['offsets.delete', 'offsets of a share group deleted', 'topics'],
   aclsCreated: ['acl.create', 'ACLs created', 'rules'],
   aclsDeleted: ['acl.delete', 'ACLs deleted', 'rules'],
   credentialsSet: ['user.upsert', 'SCRAM credentials set', 'users'],

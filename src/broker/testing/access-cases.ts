@@ -39,6 +39,7 @@ const ofNodeAndGroup = [
 ]
 const member = { groupId: 'g', memberId: 'm', generationId: 1 }
 const producer = { transactionalId: 'x', producerId: 1, producerEpoch: 0 }
+const shared = [{ topicName: 'there', partitions: [] }]
 const filter = {
   resourceTypeFilter: 1,
   resourceNameFilter: null,
@@ -282,6 +283,17 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
   OffsetDelete: [
     { request: { groupId: 'g', topics: [{ name: 'there', partitions }] }, refused: [GROUP] },
   ],
+  ShareGroupHeartbeat: [
+    { request: { ...member, memberEpoch: 0, subscribedTopicNames: ['there'] }, refused: [GROUP] },
+  ],
+  ShareGroupDescribe: [
+    { request: { groupIds: ['g'], includeAuthorizedOperations: false }, refused: [GROUP] },
+  ],
+  DescribeShareGroupOffsets: [
+    { request: { groups: [{ groupId: 'g', topics: shared }] }, refused: [GROUP] },
+  ],
+  AlterShareGroupOffsets: [{ request: { groupId: 'g', topics: shared }, refused: [GROUP] }],
+  DeleteShareGroupOffsets: [{ request: { groupId: 'g', topics: shared }, refused: [GROUP] }],
   AlterClientQuotas: [
     { request: { entries: [{ entity: [], ops: [] }], validateOnly: true }, refused: [CLUSTER] },
   ],

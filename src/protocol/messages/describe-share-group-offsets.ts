@@ -17,10 +17,11 @@ const responsePartition = struct([
   field('lag', int64, { since: 1, default: -1, ignorable: true }),
   field('errorCode', int16),
   field('errorMessage', nullable(string), { default: null }),
-  // Chronik's own: the counts of the partition's leader, which start at 0 with each leader. -1: not known.
+  // Chronik's own: -1 where not known. All but the first are totals since the last reset; dead letters count as archived too.
   field('inFlight', int64, { tag: 10_000, default: -1 }),
   field('redelivered', int64, { tag: 10_001, default: -1 }),
   field('deadLettered', int64, { tag: 10_002, default: -1 }),
+  field('archived', int64, { tag: 10_003, default: -1 }),
 ])
 
 const responseTopic = struct([

@@ -38,8 +38,8 @@ async function administer(bench: LoginBench): Promise<void> {
   await run(TOPICS, `${at} --create --topic ${CONSOLE} --partitions 1`)
   const user = `--entity-type users --entity-name ${TOPIC}`
   const credential = '--add-config SCRAM-SHA-256=[iterations=4096,password=secret]'
-  await run('kafka.admin.ConfigCommand', `${at} --alter ${user} ${credential}`)
-  const described = await run('kafka.admin.ConfigCommand', `${at} --describe ${user}`)
+  await run('org.apache.kafka.tools.ConfigCommand', `${at} --alter ${user} ${credential}`)
+  const described = await run('org.apache.kafka.tools.ConfigCommand', `${at} --describe ${user}`)
   check(described.includes('SCRAM-SHA-256=iterations=4096'), described)
   const rights = `--producer --consumer --topic ${TOPIC} --group ${TOPIC}`
   const rules = `--add --allow-principal User:${TOPIC} ${rights}`

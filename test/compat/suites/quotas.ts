@@ -52,7 +52,7 @@ async function tool(
 async function configCommand(context: Context, bootstrap: string): Promise<void> {
   const configs = async (args: string): Promise<string> => {
     const all = `--bootstrap-server ${bootstrap} ${args}`
-    const { status, out } = await tool(context, 'kafka.admin.ConfigCommand', all)
+    const { status, out } = await tool(context, 'org.apache.kafka.tools.ConfigCommand', all)
     if (status !== 0) throw new Error(`configs ${args} ended with ${status}\n${out}`)
     return out
   }
@@ -78,7 +78,7 @@ async function configCommand(context: Context, bootstrap: string): Promise<void>
   equal(await shown(address), ['connection_creation_rate=5.0'], 'of an address')
   equal(await shown('--entity-type users'), ['producer_byte_rate=1024.0'], 'of all users')
   const refused = `--bootstrap-server ${bootstrap} --alter ${alice} --add-config producer_byte_rate=-1`
-  const { status, out } = await tool(context, 'kafka.admin.ConfigCommand', refused)
+  const { status, out } = await tool(context, 'org.apache.kafka.tools.ConfigCommand', refused)
   check(status !== 0 && out.includes('greater than 0'), out)
 }
 
@@ -96,7 +96,7 @@ async function heldProducer(context: Context, bootstrap: string): Promise<void> 
   }
   const free = await seconds()
   const quota = `--entity-type clients --entity-name perf-producer-client --add-config producer_byte_rate=${RATE}`
-  const set = await tool(context, 'kafka.admin.ConfigCommand', `${at} --alter ${quota}`)
+  const set = await tool(context, 'org.apache.kafka.tools.ConfigCommand', `${at} --alter ${quota}`)
   equal(set.status, 0, set.out)
   const held = await seconds()
   // 1.5 MB at 200 kB/s, of which one or two seconds' worth go at once.

@@ -12,7 +12,7 @@ import type { Context, Suite } from '../suite.ts'
 
 const mains = {
   topics: 'org.apache.kafka.tools.TopicCommand',
-  configs: 'kafka.admin.ConfigCommand',
+  configs: 'org.apache.kafka.tools.ConfigCommand',
   consoleProducer: 'org.apache.kafka.tools.ConsoleProducer',
   consoleConsumer: 'org.apache.kafka.tools.consumer.ConsoleConsumer',
   performance: 'org.apache.kafka.tools.ProducerPerformance',

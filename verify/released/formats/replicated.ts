@@ -125,6 +125,7 @@ const laterParts: readonly string[] = [
   'tiers',
   'formerManifests',
   'bucketLease',
+  'groupConfigs',
 ]
 
 const sharedPart = (state: object): object =>

@@ -1,0 +1,144 @@
+// AlterShareGroupOffsets: resets the start offsets of a share group. A restore sets them this way too.
+
+import { isRestoring } from '../../../base/config/topic-configs.ts'
+import { GroupError } from '../../../groups/group-batch.ts'
+import { alterShareOffsets, type TopicStartOffsets } from '../../../groups/share/offsets.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
+import type { alterShareGroupOffsets } from '../../../protocol/messages/alter-share-group-offsets.ts'
+import { ZERO_UUID } from '../../../protocol/schema.ts'
+import { UNSET_START_OFFSET } from '../../../protocol/share-state-port.ts'
+import { allowsOnCluster, quietly } from '../../../security/authorizer.ts'
+import { AclOperation, AclResource } from '../../../security/rights.ts'
+import type { ApiHandler } from '../../dispatcher.ts'
+import type { RequestContext } from '../../handler.ts'
+import type { Services } from '../../services.ts'
+import { logChange } from '../log-change.ts'
+import {
+  auditedOutcome,
+  catchUpIfUnknown,
+  errorFieldsOf,
+  onShareGroupCoordinator,
+  shareGroupRefusal,
+} from './coordinator.ts'
+
+type Request = RequestOf<typeof alterShareGroupOffsets>
+type Response = ResponseInputOf<typeof alterShareGroupOffsets>
+type AskedTopic = Request['topics'][number]
+
+interface CheckedTopic {
+  readonly topicName: string
+  readonly topicId: string
+  readonly partitions: readonly (AskedTopic['partitions'][number] & {
+    readonly refusal: GroupError | undefined
+  })[]
+}
+
+export class AlterShareGroupOffsetsHandler implements ApiHandler<Request, Response> {
+  readonly notes =
+    'The group must have no members, and is created if it does not exist. A start offset of -1 lets `share.auto.offset.reset` ' +
+    'choose again; lower values are rejected.'
+  readonly #services: Services
+
+  constructor(services: Services) {
+    this.#services = services
+  }
+
+  async handle(context: RequestContext, { groupId, topics }: Request): Promise<Response> {
+    const services = this.#services
+    const refusal = shareGroupRefusal(services, context, AclOperation.read, groupId)
+    if (refusal !== undefined) return { ...errorFieldsOf(refusal), responses: [] }
+    const allowed = new Set(
+      topics
+        .map(({ topicName }) => topicName)
+        .filter((name) =>
+          services.authorizer.allows(context, AclOperation.read, AclResource.topic, name),
+        ),
+    )
+    await catchUpIfUnknown(services, [...allowed])
+    const checked = topics.map((topic) => this.#check(topic, allowed.has(topic.topicName)))
+    const valid = validOffsets(checked)
+    const isOfRestore = this.#isOfRestore(context, valid)
+    const outcome = await onShareGroupCoordinator(services, groupId, (host) =>
+      alterShareOffsets(host, groupId, valid, { isOfRestore }),
+    )
+    const errorOf = (topicId: string) =>
+      outcome instanceof GroupError ? outcome : outcome.get(topicId)
+    const audited = valid.flatMap(({ topicId, topicName, startOffsets }) =>
+      Array.from(
+        startOffsets,
+        ([partition, offset]) =>
+          [`${topicName}-${partition}=${offset}`, auditedOutcome(errorOf(topicId))] as const,
+      ),
+    )
+    logChange(services, context, 'shareOffsetsReset', audited, { group: groupId })
+    if (outcome instanceof GroupError) return { ...errorFieldsOf(outcome), responses: [] }
+    const responses = checked.map(({ topicName, topicId, partitions }) => ({
+      topicName,
+      topicId,
+      partitions: partitions.map((one) => ({
+        partitionIndex: one.partitionIndex,
+        ...errorFieldsOf(one.refusal ?? errorOf(topicId)),
+      })),
+    }))
+    return { errorCode: ErrorCode.NONE, responses }
+  }
+
+  failed(_request: Request, error: ErrorCode): Response {
+    return { ...errorFieldsOf(new GroupError(error)), responses: [] }
+  }
+
+  #check({ topicName, partitions }: AskedTopic, isAllowed: boolean): CheckedTopic {
+    const topic = isAllowed ? this.#services.controller.image.topics.get(topicName) : undefined
+    const refusalOf = (partition: number, startOffset: number): GroupError | undefined => {
+      if (!isAllowed) return new GroupError(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+      if (topic?.partitions[partition] === undefined)
+        return new GroupError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+      if (startOffset >= UNSET_START_OFFSET) return undefined
+      return new GroupError(ErrorCode.INVALID_REQUEST, 'A start offset must be at least -1.')
+    }
+    return {
+      topicName,
+      topicId: topic?.id ?? ZERO_UUID,
+      partitions: partitions.map((one) => ({
+        ...one,
+        refusal: refusalOf(one.partitionIndex, one.startOffset),
+      })),
+    }
+  }
+
+  /** A restore gives groups their positions, also where members already wait for them. */
+  #isOfRestore(context: RequestContext, topics: readonly TopicStartOffsets[]): boolean {
+    const { controller, authorizer } = this.#services
+    const isBeingRestored = ({ topicId }: TopicStartOffsets): boolean => {
+      const topic = controller.image.topicsById.get(topicId)
+      return topic !== undefined && isRestoring(controller.topicConfigs(topic))
+    }
+    return (
+      topics.length > 0 &&
+      topics.every(isBeingRestored) &&
+      allowsOnCluster(quietly(authorizer), context, AclOperation.alter)
+    )
+  }
+}
+
+/** Where the request names a partition twice, the last offset counts. */
+function validOffsets(checked: readonly CheckedTopic[]): TopicStartOffsets[] {
+  const topics = new Map<
+    string,
+    TopicStartOffsets & { readonly startOffsets: Map<number, number> }
+  >()
+  for (const { topicId, topicName, partitions } of checked) {
+    for (const { partitionIndex, startOffset, refusal } of partitions) {
+      if (refusal !== undefined) continue
+      const topic = topics.get(topicId) ?? {
+        topicId,
+        topicName,
+        startOffsets: new Map<number, number>(),
+      }
+      topic.startOffsets.set(partitionIndex, startOffset)
+      topics.set(topicId, topic)
+    }
+  }
+  return [...topics.values()]
+}

@@ -1,0 +1,62 @@
+// How the handlers of share groups reach a group's coordinator.
+
+import { Level, LEVEL_FEATURE } from '../../../base/format-level.ts'
+import { levelOf } from '../../../controller/metadata-image.ts'
+import { GroupError } from '../../../groups/group-batch.ts'
+import type { GroupHost } from '../../../groups/group-host.ts'
+import { ErrorCode, errorMessage } from '../../../protocol/error-codes.ts'
+import { AclResource, type AclOperation } from '../../../security/rights.ts'
+import type { RequestContext } from '../../handler.ts'
+import type { Services } from '../../services.ts'
+
+/** Why no request of this client about the group can be served; undefined if one can. */
+export function shareGroupRefusal(
+  { controller, authorizer }: Services,
+  context: RequestContext,
+  operation: AclOperation,
+  groupId: string,
+): GroupError | undefined {
+  if (levelOf(controller.image) < Level.SHARE_GROUPS) {
+    const message = `Share groups need ${LEVEL_FEATURE} ${Level.SHARE_GROUPS}: upgrade all nodes, and run "chronik cluster upgrade".`
+    return new GroupError(ErrorCode.UNSUPPORTED_VERSION, message)
+  }
+  if (authorizer.allows(context, operation, AclResource.group, groupId)) return undefined
+  return new GroupError(ErrorCode.GROUP_AUTHORIZATION_FAILED)
+}
+
+export function onShareGroupCoordinator<Response>(
+  { groups }: Services,
+  groupId: string,
+  act: (host: GroupHost) => Promise<Response | GroupError>,
+): Promise<Response | GroupError> {
+  const { shard, errorCode } = groups.route(groupId)
+  return shard === undefined ? Promise.resolve(new GroupError(errorCode)) : act(shard.host)
+}
+
+/** So that a topic that was just created on another node is found. Without a controller, the names stay unknown. */
+export async function catchUpIfUnknown(
+  { controller }: Services,
+  names: readonly string[],
+): Promise<void> {
+  if (names.some((name) => !controller.image.topics.has(name))) await controller.catchUp()
+}
+
+/** The error fields of a response. */
+export function errorFieldsOf(error: GroupError | undefined): {
+  readonly errorCode: ErrorCode
+  readonly errorMessage: string | null
+} {
+  if (error === undefined) return { errorCode: ErrorCode.NONE, errorMessage: null }
+  return {
+    errorCode: error.errorCode,
+    errorMessage: error.errorMessage ?? errorMessage(error.errorCode),
+  }
+}
+
+/** For `logChange`. A change of share state takes several steps, so after a coordinator's failure it may have taken effect. */
+export function auditedOutcome(error: GroupError | undefined): ErrorCode {
+  if (error === undefined) return ErrorCode.NONE
+  return error.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE
+    ? ErrorCode.REQUEST_TIMED_OUT
+    : error.errorCode
+}

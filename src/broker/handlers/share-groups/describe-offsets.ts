@@ -1,0 +1,154 @@
+// DescribeShareGroupOffsets: the start offsets and the lag of share groups, from the share coordinators and the partitions' leaders.
+
+import { GroupError } from '../../../groups/group-batch.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
+import type { describeShareGroupOffsets } from '../../../protocol/messages/describe-share-group-offsets.ts'
+import { ZERO_UUID } from '../../../protocol/schema.ts'
+import { quietly } from '../../../security/authorizer.ts'
+import { AclOperation, AclResource } from '../../../security/rights.ts'
+import type { SharePartitionFigures } from '../../../share/share-figures.ts'
+import type { ApiHandler } from '../../dispatcher.ts'
+import type { RequestContext } from '../../handler.ts'
+import type { Services } from '../../services.ts'
+import { errorFieldsOf, shareGroupRefusal } from './coordinator.ts'
+
+type Request = RequestOf<typeof describeShareGroupOffsets>
+type Response = ResponseInputOf<typeof describeShareGroupOffsets>
+type AskedGroup = Request['groups'][number]
+type DescribedGroup = Response['groups'][number]
+type DescribedTopic = DescribedGroup['topics'][number]
+type DescribedPartition = DescribedTopic['partitions'][number]
+
+/** Each group may take a call to every partition of `__share_group_state`. */
+const CONCURRENT_GROUPS = 16
+
+export class DescribeShareGroupOffsetsHandler implements ApiHandler<Request, Response> {
+  readonly notes =
+    "Any node responds. If a partition's leader is unavailable, its start offset is returned with a lag of -1. Tagged fields of " +
+    'each partition count the records that are in flight (10000), redelivered (10001), dead-lettered (10002) and archived (10003).'
+  readonly #services: Services
+
+  constructor(services: Services) {
+    this.#services = services
+  }
+
+  async handle(context: RequestContext, request: Request): Promise<Response> {
+    // A short request must not be able to repeat a long response.
+    const whole = new Set<string>()
+    const asked = request.groups.filter(({ groupId, topics }) => {
+      if (topics !== null) return true
+      const isFirst = !whole.has(groupId)
+      whole.add(groupId)
+      return isFirst
+    })
+    const groups: DescribedGroup[] = []
+    for (let i = 0; i < asked.length; i += CONCURRENT_GROUPS) {
+      const some = asked.slice(i, i + CONCURRENT_GROUPS)
+      groups.push(...(await Promise.all(some.map((group) => this.#describe(context, group)))))
+    }
+    return { groups }
+  }
+
+  failed(request: Request, error: ErrorCode): Response {
+    return {
+      groups: request.groups.map(({ groupId }) => described(groupId, new GroupError(error))),
+    }
+  }
+
+  async #describe(
+    context: RequestContext,
+    { groupId, topics }: AskedGroup,
+  ): Promise<DescribedGroup> {
+    const refusal = shareGroupRefusal(this.#services, context, AclOperation.describe, groupId)
+    if (refusal !== undefined) return described(groupId, refusal)
+    return described(
+      groupId,
+      await (topics === null ? this.#all(context, groupId) : this.#named(context, groupId, topics)),
+    )
+  }
+
+  /** Leaves out the topics that the client may not describe. */
+  async #all(context: RequestContext, groupId: string): Promise<DescribedTopic[] | GroupError> {
+    const { share, authorizer } = this.#services
+    const { errorCode, partitions } = await share.describe(groupId)
+    if (errorCode !== ErrorCode.NONE) return new GroupError(errorCode)
+    return [...Map.groupBy(partitions, ({ topic }) => topic)]
+      .filter(([name]) =>
+        quietly(authorizer).allows(context, AclOperation.describe, AclResource.topic, name),
+      )
+      .map(([topicName, ofTopic]) => ({
+        topicName,
+        topicId: ofTopic[0]!.topicId,
+        partitions: ofTopic.map(withState),
+      }))
+  }
+
+  async #named(
+    context: RequestContext,
+    groupId: string,
+    asked: NonNullable<AskedGroup['topics']>,
+  ): Promise<DescribedTopic[] | GroupError> {
+    const { share, authorizer, controller } = this.#services
+    const topics = asked.map(({ topicName, partitions }) => {
+      const isAllowed = authorizer.allows(
+        context,
+        AclOperation.describe,
+        AclResource.topic,
+        topicName,
+      )
+      const image = isAllowed ? controller.image.topics.get(topicName) : undefined
+      const error = isAllowed ? undefined : new GroupError(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+      return { topicName, topicId: image?.id ?? ZERO_UUID, partitions, image, error }
+    })
+    const existing = new Map(
+      topics.flatMap(({ topicId, partitions, image }) =>
+        partitions
+          .filter((partition) => image?.partitions[partition] !== undefined)
+          .map((partition) => [`${topicId}-${partition}`, { topicId, partition }] as const),
+      ),
+    )
+    const found =
+      existing.size === 0 ? undefined : await share.describe(groupId, [...existing.values()])
+    if (found !== undefined && found.errorCode !== ErrorCode.NONE)
+      return new GroupError(found.errorCode)
+    const figures = new Map(
+      found?.partitions.map((one) => [`${one.topicId}-${one.partition}`, one]),
+    )
+    return topics.map(({ topicName, topicId, partitions, error }) => ({
+      topicName,
+      topicId,
+      partitions: partitions.map((partitionIndex) => {
+        const one = figures.get(`${topicId}-${partitionIndex}`)
+        return one === undefined
+          ? { partitionIndex, startOffset: -1, leaderEpoch: 0, ...errorFieldsOf(error) }
+          : withState(one)
+      }),
+    }))
+  }
+}
+
+function described(
+  groupId: string,
+  topics: readonly DescribedTopic[] | GroupError,
+): DescribedGroup {
+  if (topics instanceof GroupError) return { groupId, topics: [], ...errorFieldsOf(topics) }
+  return { groupId, topics, errorCode: ErrorCode.NONE }
+}
+
+function withState(figures: SharePartitionFigures): DescribedPartition {
+  const {
+    partition,
+    startOffset,
+    leaderEpoch,
+    lag,
+    inFlight,
+    redelivered,
+    deadLettered,
+    archived,
+  } = figures
+  return {
+    ...{ partitionIndex: partition, startOffset, leaderEpoch, lag, errorCode: ErrorCode.NONE },
+    ...{ inFlight, redelivered, deadLettered, archived },
+  }
+}

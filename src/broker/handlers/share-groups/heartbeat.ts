@@ -1,0 +1,59 @@
+// ShareGroupHeartbeat: membership of share groups (KIP-932).
+
+import { GroupError } from '../../../groups/group-batch.ts'
+import {
+  heartbeatShareGroup,
+  shareHeartbeatProblem,
+  type ShareHeartbeatRequest as Request,
+  type ShareHeartbeatResponse as Response,
+} from '../../../groups/share/heartbeat.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { AclOperation, AclResource } from '../../../security/rights.ts'
+import type { ApiHandler } from '../../dispatcher.ts'
+import type { RequestContext } from '../../handler.ts'
+import type { Services } from '../../services.ts'
+import { errorFieldsOf, onShareGroupCoordinator, shareGroupRefusal } from './coordinator.ts'
+
+export class ShareGroupHeartbeatHandler implements ApiHandler<Request, Response> {
+  readonly notes =
+    'The assignor is `simple`. While a new assignment is being prepared, members are given a shorter heartbeat interval than in ' +
+    'Kafka, so that they receive it sooner.'
+  readonly #services: Services
+
+  constructor(services: Services) {
+    this.#services = services
+  }
+
+  async handle(context: RequestContext, request: Request): Promise<Response> {
+    const response =
+      this.#refusal(context, request) ??
+      (await onShareGroupCoordinator(this.#services, request.groupId, (host) =>
+        heartbeatShareGroup(host, request, {
+          clientId: context.clientId ?? '',
+          clientHost: `/${context.clientHost}`,
+          apiVersion: context.version,
+        }),
+      ))
+    return response instanceof GroupError ? refused(response) : response
+  }
+
+  failed(_request: Request, error: ErrorCode): Response {
+    return refused(new GroupError(error))
+  }
+
+  #refusal(context: RequestContext, request: Request): GroupError | undefined {
+    const { authorizer, config } = this.#services
+    const refusal = shareGroupRefusal(this.#services, context, AclOperation.read, request.groupId)
+    if (refusal !== undefined) return refusal
+    const problem = shareHeartbeatProblem(request, config['chronik.topics.max'])
+    if (problem !== undefined) return new GroupError(ErrorCode.INVALID_REQUEST, problem)
+    const mayDescribe = (topic: string): boolean =>
+      authorizer.allows(context, AclOperation.describe, AclResource.topic, topic)
+    if ((request.subscribedTopicNames ?? []).every(mayDescribe)) return undefined
+    return new GroupError(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+  }
+}
+
+function refused(error: GroupError): Response {
+  return { ...errorFieldsOf(error), memberEpoch: 0, heartbeatIntervalMs: 0 }
+}

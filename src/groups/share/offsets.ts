@@ -1,0 +1,88 @@
+// AlterShareGroupOffsets and DeleteShareGroupOffsets on the group coordinator. Both need a group without members.
+
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { GroupError } from '../group-batch.ts'
+import type { GroupHost } from '../group-host.ts'
+import { asShareGroup, ensureShareGroup, type ShareGroup } from './share-group.ts'
+import { firstStateError } from './state-keeper.ts'
+import { type NamedTopic, topicsWithState } from './state-partitions.ts'
+import { deleteState, initializeState, type TopicErrors } from './state-steps.ts'
+
+export interface TopicStartOffsets extends NamedTopic {
+  /** By partition; at least one, and only partitions that exist. */
+  readonly startOffsets: ReadonlyMap<number, number>
+}
+
+/**
+ * Sets start offsets, and discards the delivery counts and in-flight records of these partitions. Creates the group if it does not exist.
+ * `isOfRestore`: members are no obstacle, because they receive nothing from topics that are being restored.
+ */
+export async function alterShareOffsets(
+  host: GroupHost,
+  groupId: string,
+  topics: readonly TopicStartOffsets[],
+  { isOfRestore }: { readonly isOfRestore: boolean },
+): Promise<TopicErrors | GroupError> {
+  const refusalOf = (group: ShareGroup): GroupError | undefined =>
+    isOfRestore ? undefined : nonEmpty(group)
+  const group = await host.write(groupId, (batch) => {
+    const isNew = batch.group === undefined
+    if (isNew && topics.length === 0) return undefined
+    const found = ensureShareGroup(host, groupId, batch)
+    if (found instanceof GroupError) return found
+    if (isNew) found.setStatePartitions(batch, found.statePartitions)
+    return refusalOf(found) ?? found
+  })
+  if (group instanceof GroupError) return group
+  if (group === undefined || topics.length === 0) return new Map()
+  const offsets = new Map(topics.map(({ topicId, startOffsets }) => [topicId, startOffsets]))
+  return group.keeper.run(async () => {
+    // An unfinished deletion would otherwise remove the new offsets when it is resumed.
+    const deleting = group.statePartitions.deletingTopics.filter(({ topicId }) =>
+      offsets.has(topicId),
+    )
+    const error =
+      deleting.length > 0 ? firstStateError(await deleteState(group, deleting)) : undefined
+    if (error !== undefined) return error
+    return initializeState(group, {
+      topics: topics.map(({ topicId, topicName, startOffsets }) => ({
+        topicId,
+        topicName,
+        partitions: [...startOffsets.keys()],
+      })),
+      startOffsetOf: ({ topicId, partition }) => offsets.get(topicId)!.get(partition)!,
+      replaces: true,
+      refusal: () => refusalOf(group),
+    })
+  })
+}
+
+/** Deletes the group's state for whole topics. A member that subscribes to one later starts where `share.auto.offset.reset` says. */
+export async function deleteShareOffsets(
+  host: GroupHost,
+  groupId: string,
+  topics: readonly NamedTopic[],
+): Promise<TopicErrors | GroupError> {
+  const group = await host.read(groupId, (found) => asShareGroup(groupId, found))
+  if (group instanceof GroupError) return group
+  return group.keeper.run(async () => {
+    const known = new Set(topicsWithState(group.statePartitions).map(({ topicId }) => topicId))
+    const deleted = topics.filter(({ topicId }) => known.has(topicId))
+    const errors = await deleteState(group, deleted, () => nonEmpty(group))
+    if (errors instanceof GroupError) return errors
+    const none = new GroupError(
+      ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+      'The group has no offsets for this topic.',
+    )
+    const unknown = topics.filter(({ topicId }) => !known.has(topicId))
+    return new Map([...errors, ...unknown.map(({ topicId }) => [topicId, none] as const)])
+  })
+}
+
+function nonEmpty(group: ShareGroup): GroupError | undefined {
+  if (group.isEmpty) return undefined
+  return new GroupError(
+    ErrorCode.NON_EMPTY_GROUP,
+    'The group has members. Stop its consumers first.',
+  )
+}

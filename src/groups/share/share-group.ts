@@ -1,0 +1,130 @@
+// A share group (KIP-932) on its coordinator: members, their assignments, and the partitions for which the share coordinator holds the
+// group's state. Members need not give up a partition before another gets it, because the partition's leader locks each record.
+
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { Group } from '../group.ts'
+import { type GroupBatch, GroupError } from '../group-batch.ts'
+import type { GroupHost } from '../group-host.ts'
+import { type GroupKind, HeartbeatGroup } from '../heartbeat/heartbeat-group.ts'
+import { SHARE_RECORD_TYPES, type ShareMember, type ShareMemberAssignment } from './records.ts'
+import { assignShares } from './simple-assignor.ts'
+import { firstStateError, StateKeeper } from './state-keeper.ts'
+import { NO_STATE_PARTITIONS, type StatePartitions, topicsWithState } from './state-partitions.ts'
+import { deleteState } from './state-steps.ts'
+
+export class ShareGroup extends HeartbeatGroup<ShareMember, ShareMemberAssignment> {
+  readonly type = 'share'
+  readonly protocolType = 'share'
+  /** As in Kafka, a share group keeps its position in a queue until it is deleted. */
+  readonly isExpirable = false
+  readonly keeper: StateKeeper = new StateKeeper(this)
+  /** DeleteGroups requests in progress. */
+  #deletions = 0
+
+  constructor(host: GroupHost, groupId: string) {
+    super(host, groupId, SHARE_RECORD_TYPES)
+  }
+
+  get state(): string {
+    return this.isEmpty ? 'Empty' : 'Stable'
+  }
+
+  /** No member may join meanwhile: the deletion would be refused, though the group had already lost its state. */
+  get isBeingDeleted(): boolean {
+    return this.#deletions > 0
+  }
+
+  get statePartitions(): StatePartitions {
+    return this.table.get(SHARE_RECORD_TYPES.statePartitions) ?? NO_STATE_PARTITIONS
+  }
+
+  /** Also raises the group epoch, because the assignment depends on the initialized partitions. */
+  setStatePartitions(batch: GroupBatch, state: StatePartitions, epoch = this.epoch + 1): void {
+    this.bumpEpoch(batch, epoch)
+    batch.put(this.table, SHARE_RECORD_TYPES.statePartitions, '', state)
+    if (this.isEmpty) this.setTarget(batch, new Map())
+  }
+
+  /** Computes the target assignment of the group epoch. */
+  assign(batch: GroupBatch): void {
+    const { metadata, isMetadataCurrent } = this.host
+    const topics = this.statePartitions.initializedTopics.filter(
+      ({ topicId }) => !isMetadataCurrent || metadata.topicName(topicId) !== undefined,
+    )
+    const members = Array.from(this.members, ([memberId, { subscribedTopicNames }]) => ({
+      memberId,
+      subscribedTopicNames,
+      previous: this.target(memberId),
+    }))
+    this.setTarget(batch, assignShares(members, topics))
+  }
+
+  override start(): void {
+    super.start()
+    this.keeper.wake()
+  }
+
+  override stop(errorCode: ErrorCode): void {
+    super.stop(errorCode)
+    this.keeper.stop()
+  }
+
+  async prepareDeletion(): Promise<ErrorCode> {
+    this.#deletions++
+    try {
+      const outcome = await this.keeper.run(() =>
+        deleteState(this, topicsWithState(this.statePartitions)),
+      )
+      return firstStateError(outcome)?.errorCode ?? ErrorCode.NONE
+    } finally {
+      this.#deletions--
+    }
+  }
+
+  // A share group has no committed offsets.
+
+  checkCommit(): ErrorCode {
+    return ErrorCode.GROUP_ID_NOT_FOUND
+  }
+
+  checkFetch(): ErrorCode {
+    return ErrorCode.GROUP_ID_NOT_FOUND
+  }
+
+  checkOffsetDelete(): ErrorCode {
+    return ErrorCode.GROUP_ID_NOT_FOUND
+  }
+
+  unusedSinceMs(): undefined {
+    return undefined
+  }
+
+  protected sessionTimeoutMs(): number {
+    return this.host.metadata.groupConfigs(this.groupId)['share.session.timeout.ms']
+  }
+}
+
+export const SHARE_GROUP_KIND: GroupKind = {
+  recordTypes: Object.values(SHARE_RECORD_TYPES),
+  create: (host, groupId) => new ShareGroup(host, groupId),
+}
+
+/** GROUP_ID_NOT_FOUND also for a group of another type: unlike consumer groups, share groups are never converted. */
+export function asShareGroup(groupId: string, group: Group | undefined): ShareGroup | GroupError {
+  if (group instanceof ShareGroup) return group
+  const message =
+    group === undefined
+      ? `Share group ${groupId} not found.`
+      : `Group ${groupId} is not a share group. Use another group id, or delete the ${group.type} group.`
+  return new GroupError(ErrorCode.GROUP_ID_NOT_FOUND, message)
+}
+
+/** Creates the group if the id is free. The caller must write its epoch. */
+export function ensureShareGroup(
+  host: GroupHost,
+  groupId: string,
+  batch: GroupBatch,
+): ShareGroup | GroupError {
+  if (batch.group === undefined) batch.replace(new ShareGroup(host, groupId))
+  return asShareGroup(groupId, batch.group)
+}

@@ -1,0 +1,176 @@
+// Keeps a share group's state in the share coordinator in line with the group. In the background it initializes the partitions of
+// subscribed topics, finishes what an earlier coordinator or a failed request began, and forgets deleted topics. It also runs the
+// operations of admin requests, so that no two changes of a group's state overlap.
+
+import type { Timer } from '../../env/env.ts'
+import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
+import { UNSET_START_OFFSET } from '../../protocol/share-state-port.ts'
+import { GroupError } from '../group-batch.ts'
+import { SHARE_RECORD_TYPES } from './records.ts'
+import type { ShareGroup } from './share-group.ts'
+import {
+  type NamedPartitions,
+  type NamedTopic,
+  type StatePartitions,
+  subtractPartitions,
+  topicsWithState,
+  unitePartitions,
+  withoutTopics,
+} from './state-partitions.ts'
+import {
+  deleteState,
+  initializeState,
+  type TopicErrors,
+  wholeTopic,
+  writeToGroup,
+} from './state-steps.ts'
+
+const RETRY_MS_MIN = 200
+const RETRY_MS_MAX = 10_000
+/** Operations of one group that run or wait. */
+const OPERATIONS_MAX = 1_000
+
+export class StateKeeper {
+  readonly #group: ShareGroup
+  #lastOperation: Promise<unknown> = Promise.resolve()
+  #operations = 0
+  /** Set while the background work runs, or waits for its retry. */
+  #isBusy = false
+  #retry: Timer | undefined
+  #retryMs = RETRY_MS_MIN
+  #isStopped = false
+  /** What was last found to need no work, so that a heartbeat need not look at every partition. */
+  #settledAt: { readonly state: StatePartitions; readonly inputs: string } | undefined
+
+  constructor(group: ShareGroup) {
+    this.#group = group
+    group.table.watch(SHARE_RECORD_TYPES.member, () => (this.#settledAt = undefined))
+  }
+
+  /** When the background work may have advanced; undefined if there is none. */
+  get progressExpectedInMs(): number | undefined {
+    return this.#isBusy || this.#hasWork() ? this.#retryMs : undefined
+  }
+
+  /** Starts the background work, if there is any. Cheap enough for each heartbeat. */
+  wake(): void {
+    if (this.#isBusy || this.#isStopped || !this.#hasWork()) return
+    this.#isBusy = true
+    this.#work().catch((error: unknown) => {
+      this.#group.host.env.host.fatal('the state of a share group could not be maintained', error)
+    })
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#retry?.cancel()
+  }
+
+  /** Runs the operation after all earlier ones, and once this node knows every topic that an earlier coordinator knew. */
+  async run<Result>(operation: () => Promise<Result | GroupError>): Promise<Result | GroupError> {
+    if (this.#operations >= OPERATIONS_MAX) {
+      return new GroupError(
+        ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+        'Too many requests wait to change the offsets of this group.',
+      )
+    }
+    const { host } = this.#group
+    const result = this.#lastOperation.then(async () => {
+      const isReady = host.isMetadataCurrent || (await host.metadata.caughtUp())
+      if (isReady && !this.#isStopped) return operation()
+      return new GroupError(host.shard.unavailable || ErrorCode.COORDINATOR_NOT_AVAILABLE)
+    })
+    // The caller gets the rejection.
+    this.#lastOperation = Promise.allSettled([result])
+    this.#operations++
+    try {
+      return await result
+    } finally {
+      this.#operations--
+      // A failed operation may have left an intention.
+      this.wake()
+    }
+  }
+
+  async #work(): Promise<void> {
+    const error = await this.run(() => this.#reconcile())
+    if (this.#isStopped) return
+    const resume = (): void => {
+      this.#isBusy = false
+      this.wake()
+    }
+    if (error === undefined) {
+      this.#retryMs = RETRY_MS_MIN
+      return resume()
+    }
+    const { groupId, host } = this.#group
+    const retryMs = Math.min(this.#retryMs * 2, RETRY_MS_MAX)
+    if (retryMs === RETRY_MS_MAX && this.#retryMs < retryMs) {
+      host.env.log.warn('the state of a share group cannot be initialized or deleted; retrying', {
+        ...{ event: 'group', group: groupId },
+        reason: error.errorMessage ?? errorName(error.errorCode),
+      })
+    }
+    this.#retry = host.env.timers.after(this.#retryMs, resume)
+    this.#retryMs = retryMs
+  }
+
+  /** The first error, if any. A topic that fails does not hold up the others. */
+  async #reconcile(): Promise<GroupError | undefined> {
+    const group = this.#group
+    const gone = this.#deletedTopics()
+    if (gone.length > 0) {
+      const error = await writeToGroup(group, (batch) =>
+        group.setStatePartitions(batch, withoutTopics(group.statePartitions, gone)),
+      )
+      if (error instanceof GroupError) return error
+    }
+    const { deletingTopics } = group.statePartitions
+    const deletion =
+      deletingTopics.length > 0
+        ? firstStateError(await deleteState(group, deletingTopics))
+        : undefined
+    const deleting = new Set(group.statePartitions.deletingTopics.map(({ topicId }) => topicId))
+    const topics = this.#uninitialized().filter(({ topicId }) => !deleting.has(topicId))
+    if (topics.length === 0) return deletion
+    const known = new Set(group.statePartitions.initializedTopics.map(({ topicId }) => topicId))
+    const initialization = await initializeState(group, {
+      topics,
+      // A partition that was added to a topic of the group starts at its beginning, so that its first records are not skipped.
+      startOffsetOf: ({ topicId }) => (known.has(topicId) ? 0 : UNSET_START_OFFSET),
+      replaces: false,
+    })
+    return deletion ?? firstStateError(initialization)
+  }
+
+  #hasWork(): boolean {
+    const { host, statePartitions: state } = this.#group
+    const inputs = `${host.metadata.topicsVersion()} ${host.isMetadataCurrent}`
+    if (this.#settledAt?.state === state && this.#settledAt.inputs === inputs) return false
+    const hasWork =
+      state.deletingTopics.length > 0 ||
+      this.#uninitialized().length > 0 ||
+      (host.isMetadataCurrent && this.#deletedTopics().length > 0)
+    this.#settledAt = hasWork ? undefined : { state, inputs }
+    return hasWork
+  }
+
+  #uninitialized(): NamedPartitions[] {
+    const group = this.#group
+    const { initializingTopics, initializedTopics } = group.statePartitions
+    const subscribed = [...group.subscribedTopics()].flatMap((name) => wholeTopic(group, name))
+    return unitePartitions(initializingTopics, subtractPartitions(subscribed, initializedTopics))
+  }
+
+  /** Only current metadata proves that a topic was deleted. */
+  #deletedTopics(): NamedTopic[] {
+    const { host, statePartitions } = this.#group
+    return topicsWithState(statePartitions).filter(
+      ({ topicId }) => host.metadata.topicName(topicId) === undefined,
+    )
+  }
+}
+
+export function firstStateError(outcome: TopicErrors | GroupError): GroupError | undefined {
+  return outcome instanceof GroupError ? outcome : outcome.values().next().value
+}

@@ -1,0 +1,91 @@
+// The group coordinator's record of the partitions for which the share coordinator holds state of a group. An intention is recorded
+// before the share coordinator is called, so that the next group coordinator can finish what a failed one began.
+//
+//   (absent) → initializing → initialized → deleting → (absent)
+//
+// Members are assigned only initialized partitions. A topic is deleted as a whole, so a deleting topic is in no other list.
+
+import type { ValueOf } from '../../protocol/message.ts'
+import type { shareGroupStatePartitionMetadataValue } from '../../protocol/persisted/share-group.ts'
+
+export type StatePartitions = ValueOf<typeof shareGroupStatePartitionMetadataValue>
+export type NamedPartitions = StatePartitions['initializedTopics'][number]
+export type NamedTopic = StatePartitions['deletingTopics'][number]
+
+export const NO_STATE_PARTITIONS: StatePartitions = {
+  initializingTopics: [],
+  initializedTopics: [],
+  deletingTopics: [],
+}
+
+/** Partitions that are initialized stay so: a reset replaces their state in one step. */
+export function withInitializing(
+  state: StatePartitions,
+  topics: readonly NamedPartitions[],
+): StatePartitions {
+  const added = subtractPartitions(topics, state.initializedTopics)
+  return { ...state, initializingTopics: unitePartitions(state.initializingTopics, added) }
+}
+
+export function withInitialized(
+  state: StatePartitions,
+  topics: readonly NamedPartitions[],
+): StatePartitions {
+  return {
+    ...state,
+    initializingTopics: subtractPartitions(state.initializingTopics, topics),
+    initializedTopics: unitePartitions(state.initializedTopics, topics),
+  }
+}
+
+export function withDeleting(
+  state: StatePartitions,
+  topics: readonly NamedTopic[],
+): StatePartitions {
+  const rest = withoutTopics(state, topics)
+  const added = new Map(topics.map(({ topicId, topicName }) => [topicId, { topicId, topicName }]))
+  return { ...rest, deletingTopics: [...rest.deletingTopics, ...added.values()] }
+}
+
+export function withoutTopics(
+  state: StatePartitions,
+  topics: readonly NamedTopic[],
+): StatePartitions {
+  const ids = new Set(topics.map(({ topicId }) => topicId))
+  const stays = ({ topicId }: NamedTopic): boolean => !ids.has(topicId)
+  return {
+    initializingTopics: state.initializingTopics.filter(stays),
+    initializedTopics: state.initializedTopics.filter(stays),
+    deletingTopics: state.deletingTopics.filter(stays),
+  }
+}
+
+/** A topic may appear twice. */
+export function topicsWithState(state: StatePartitions): NamedTopic[] {
+  return [...state.initializingTopics, ...state.initializedTopics, ...state.deletingTopics]
+}
+
+export function unitePartitions(
+  a: readonly NamedPartitions[],
+  b: readonly NamedPartitions[],
+): NamedPartitions[] {
+  const united = new Map(a.map((topic) => [topic.topicId, topic]))
+  for (const { topicId, topicName, partitions } of b) {
+    const all = new Set([...(united.get(topicId)?.partitions ?? []), ...partitions])
+    united.set(topicId, { topicId, topicName, partitions: [...all].toSorted((x, y) => x - y) })
+  }
+  return [...united.values()]
+}
+
+/** Leaves out the topics of which no partition remains. */
+export function subtractPartitions(
+  a: readonly NamedPartitions[],
+  b: readonly NamedPartitions[],
+): NamedPartitions[] {
+  const removed = new Map(b.map(({ topicId, partitions }) => [topicId, partitions]))
+  return a.flatMap(({ topicId, topicName, partitions: all }) => {
+    const gone = new Set(removed.get(topicId))
+    const partitions = all.filter((partition) => !gone.has(partition))
+    return partitions.length === 0 ? [] : [{ topicId, topicName, partitions }]
+  })
+}

@@ -1,0 +1,146 @@
+// The steps by which the group coordinator changes a share group's state in the share coordinator. `StateKeeper` runs them one at a time.
+//
+// Every call to the share coordinator carries a group epoch that was committed for this call alone. So a deposed group coordinator
+// can begin no call, and one of its calls that arrives late is fenced by the state epoch of any later one.
+
+import { assert } from '../../base/assert.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type {
+  ShareStatePort,
+  ShareStateResult,
+  ShareTopicPartition,
+} from '../../protocol/share-state-port.ts'
+import { type GroupBatch, GroupError } from '../group-batch.ts'
+import { lookupOf } from '../heartbeat/assignment.ts'
+import type { ShareGroup } from './share-group.ts'
+import {
+  type NamedPartitions,
+  type NamedTopic,
+  withDeleting,
+  withInitialized,
+  withInitializing,
+  withoutTopics,
+} from './state-partitions.ts'
+
+/** By topic id; a topic without an entry succeeded. */
+export type TopicErrors = ReadonlyMap<string, GroupError>
+
+export interface Initialization {
+  readonly topics: readonly NamedPartitions[]
+  readonly startOffsetOf: (partition: ShareTopicPartition) => number
+  /** True for a reset. Otherwise the state that an interrupted attempt wrote is kept: it may have been a reset too. */
+  readonly replaces: boolean
+  /** Asked in the turn in which the intention is recorded. */
+  readonly refusal?: () => GroupError | undefined
+}
+
+/** A GroupError: the group coordinator refused or failed. After a failure the outcome is unknown. */
+export async function initializeState(
+  group: ShareGroup,
+  { topics: wanted, startOffsetOf, replaces, refusal }: Initialization,
+): Promise<TopicErrors | GroupError> {
+  const port = portOf(group)
+  const summaries = await port.summarize(group.groupId, partitionsOf(wanted))
+  const errors = errorsOf(summaries)
+  const topics = wanted.filter(({ topicId }) => !errors.has(topicId))
+  if (topics.length === 0) return errors
+  const wasBegun = lookupOf(group.statePartitions.initializingTopics)
+  const stateEpoch = await writeToGroup(group, (batch) => {
+    const refused = refusal?.()
+    if (refused !== undefined) return refused
+    // A deleted group of this id may have left state with a higher epoch.
+    const highest = summaries.reduce((max, one) => Math.max(max, one.stateEpoch), group.epoch)
+    group.setStatePartitions(batch, withInitializing(group.statePartitions, topics), highest + 1)
+    return group.epoch
+  })
+  if (stateEpoch instanceof GroupError) return stateEpoch
+  const partitions = summaries
+    .filter(({ topicId }) => !errors.has(topicId))
+    .filter((one) => replaces || one.startOffset < 0 || !wasBegun(one.topicId, one.partition))
+    .map(({ topicId, partition }) => ({ topicId, partition }))
+    .map((partition) => ({ ...partition, startOffset: startOffsetOf(partition) }))
+  const results = await port.initialize(group.groupId, stateEpoch, partitions)
+  for (const [topicId, error] of errorsOf(results)) errors.set(topicId, error)
+  // Whole topics only: the rest of a partly initialized topic would be taken for added partitions, and start at offset 0.
+  const done = topics.filter(({ topicId }) => !errors.has(topicId))
+  if (done.length === 0) return errors
+  return writeToGroup(group, (batch) => {
+    group.setStatePartitions(batch, withInitialized(group.statePartitions, done))
+    return errors
+  })
+}
+
+/** As `initializeState`. This node's metadata must be current, because it says which partitions a topic has. */
+export async function deleteState(
+  group: ShareGroup,
+  topics: readonly NamedTopic[],
+  refusal?: () => GroupError | undefined,
+): Promise<TopicErrors | GroupError> {
+  const stateEpoch = await writeToGroup(group, (batch) => {
+    const refused = refusal?.()
+    if (refused !== undefined) return refused
+    if (topics.length > 0)
+      group.setStatePartitions(batch, withDeleting(group.statePartitions, topics))
+    return group.epoch
+  })
+  if (stateEpoch instanceof GroupError) return stateEpoch
+  if (topics.length === 0) return new Map()
+  // The share coordinator removes the state of deleted topics by itself.
+  const ids = new Set(topics.map(({ topicId }) => topicId))
+  const existing = [...ids].flatMap((topicId) => {
+    const name = group.host.metadata.topicName(topicId)
+    return name === undefined ? [] : wholeTopic(group, name)
+  })
+  const results = await portOf(group).delete(group.groupId, stateEpoch, partitionsOf(existing))
+  // State with a higher epoch was left by a deleted group of this id, and is replaced before use. If instead this coordinator is
+  // deposed, its next write fails.
+  const errors = errorsOf(
+    results.filter(({ errorCode }) => errorCode !== ErrorCode.FENCED_STATE_EPOCH),
+  )
+  const done = topics.filter(({ topicId }) => !errors.has(topicId))
+  if (done.length === 0) return errors
+  return writeToGroup(group, (batch) => {
+    group.setStatePartitions(batch, withoutTopics(group.statePartitions, done))
+    return errors
+  })
+}
+
+/** One element, or none if there is no such topic. */
+export function wholeTopic({ host }: ShareGroup, topicName: string): NamedPartitions[] {
+  const length = host.metadata.partitionCount(topicName)
+  if (length === undefined) return []
+  const partitions = Array.from({ length }, (_, partition) => partition)
+  return [{ topicId: host.metadata.topicId(topicName), topicName, partitions }]
+}
+
+/** Writes only while this object is the group: not after it was deleted, or loaded again in a later leader epoch. */
+export function writeToGroup<Response>(
+  group: ShareGroup,
+  decide: (batch: GroupBatch) => Response | GroupError,
+): Promise<Response | GroupError> {
+  return group.host.write(group.groupId, (batch) =>
+    batch.group === group ? decide(batch) : new GroupError(ErrorCode.COORDINATOR_NOT_AVAILABLE),
+  )
+}
+
+function portOf({ host }: ShareGroup): ShareStatePort {
+  assert(host.shareState !== undefined, 'the group coordinator has no share coordinator')
+  return host.shareState()
+}
+
+function partitionsOf(topics: readonly NamedPartitions[]): ShareTopicPartition[] {
+  return topics.flatMap(({ topicId, partitions }) =>
+    partitions.map((partition) => ({ topicId, partition })),
+  )
+}
+
+function errorsOf(results: readonly ShareStateResult[]): Map<string, GroupError> {
+  return new Map(
+    results
+      .filter(({ errorCode }) => errorCode !== ErrorCode.NONE)
+      .map(({ topicId, errorCode, errorMessage }) => [
+        topicId,
+        new GroupError(errorCode, errorMessage),
+      ]),
+  )
+}

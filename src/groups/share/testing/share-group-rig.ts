@@ -1,0 +1,169 @@
+// Test support: the share group `g` on a coordinator in virtual time, with a share coordinator in memory that a test can make fail.
+
+import assert from 'node:assert/strict'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type {
+  ShareStatePort,
+  ShareStateResult,
+  ShareTopicPartition,
+} from '../../../protocol/share-state-port.ts'
+import { GroupError } from '../../group-batch.ts'
+import type { GroupHost } from '../../group-host.ts'
+import { GroupRig, type GroupRigOptions } from '../../testing/group-rig.ts'
+import { type DescribedShareGroup, describeShareGroup } from '../describe.ts'
+import { heartbeatShareGroup, type ShareHeartbeatResponse } from '../heartbeat.ts'
+import { alterShareOffsets, deleteShareOffsets } from '../offsets.ts'
+import { firstStateError } from '../state-keeper.ts'
+
+const keyOf = ({ topicId, partition }: ShareTopicPartition): string => `${topicId}-${partition}`
+
+export class ShareStateDouble implements ShareStatePort {
+  readonly states = new Map<string, { readonly stateEpoch: number; readonly startOffset: number }>()
+  /** `before`: changes fail without effect. `after`: they take effect, and the response is lost. */
+  fails: 'before' | 'after' | undefined
+  #held: Promise<void> | undefined
+
+  /** Changes wait until the returned function is called. */
+  hold(): () => void {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    this.#held = promise
+    return resolve
+  }
+
+  readonly initialize: ShareStatePort['initialize'] = (_, stateEpoch, partitions) =>
+    this.#change(stateEpoch, partitions, (one) => {
+      this.states.set(keyOf(one), { stateEpoch, startOffset: one.startOffset })
+    })
+
+  readonly delete: ShareStatePort['delete'] = (_, stateEpoch, partitions) =>
+    this.#change(stateEpoch, partitions, (one) => void this.states.delete(keyOf(one)))
+
+  readonly summarize: ShareStatePort['summarize'] = (_, partitions) =>
+    Promise.resolve(
+      partitions.map((one) => ({
+        ...{ ...one, errorCode: ErrorCode.NONE, errorMessage: null, leaderEpoch: -1 },
+        ...{ deliveryCompleteCount: -1, stateEpoch: -1, startOffset: -1 },
+        ...this.states.get(keyOf(one)),
+      })),
+    )
+
+  async #change<Partition extends ShareTopicPartition>(
+    stateEpoch: number,
+    partitions: readonly Partition[],
+    apply: (partition: Partition) => void,
+  ): Promise<ShareStateResult[]> {
+    await this.#held
+    return partitions.map((one) => {
+      const isFenced = (this.states.get(keyOf(one))?.stateEpoch ?? -1) > stateEpoch
+      if (!isFenced && this.fails !== 'before') apply(one)
+      const outcome = isFenced ? ErrorCode.FENCED_STATE_EPOCH : ErrorCode.NONE
+      const errorCode = this.fails === undefined ? outcome : ErrorCode.COORDINATOR_NOT_AVAILABLE
+      return { ...one, errorCode, errorMessage: null }
+    })
+  }
+}
+
+export class ShareGroupRig {
+  readonly rig: GroupRig
+  readonly port: ShareStateDouble
+  /** As each member last heard it. */
+  readonly epochs = new Map<string, number>()
+
+  constructor(options: GroupRigOptions = {}, port = new ShareStateDouble()) {
+    this.port = port
+    this.rig = new GroupRig({ ...options, shareState: () => port })
+  }
+
+  /** Another coordinator takes over the same log. */
+  async failOver(): Promise<ShareGroupRig> {
+    const { time, logs, topics } = this.rig
+    this.rig.coordinator.close()
+    const next = new ShareGroupRig({ time, logs, topics }, this.port)
+    for (const [memberId, epoch] of this.epochs) next.epochs.set(memberId, epoch)
+    await time.settle()
+    return next
+  }
+
+  /** Subscribes to `t` when it joins, unless told otherwise. */
+  async heartbeat(
+    memberId: string,
+    {
+      epoch = this.epochs.get(memberId) ?? 0,
+      topics,
+    }: { readonly epoch?: number; readonly topics?: readonly string[] } = {},
+  ): Promise<ShareHeartbeatResponse> {
+    const subscribedTopicNames = topics ?? (epoch === 0 ? ['t'] : null)
+    const request = {
+      groupId: 'g',
+      memberId,
+      memberEpoch: epoch,
+      rackId: null,
+      subscribedTopicNames,
+    }
+    const context = { clientId: 'client', clientHost: '/127.0.0.1', apiVersion: 1 }
+    const response = await this.#settle((host) => heartbeatShareGroup(host, request, context))
+    if (response instanceof GroupError)
+      return { errorCode: response.errorCode, memberEpoch: 0, heartbeatIntervalMs: 0 }
+    if (response.memberEpoch < 0) this.epochs.delete(memberId)
+    else this.epochs.set(memberId, response.memberEpoch)
+    return response
+  }
+
+  /** The members heartbeat until they have their target; returns each one's partitions, such as `t-0 t-1`. */
+  async converge(...memberIds: string[]): Promise<string[]> {
+    for (let round = 0; round < 3; round++) {
+      for (const memberId of memberIds) assert.equal((await this.heartbeat(memberId)).errorCode, 0)
+      await this.rig.time.advance(1_000)
+    }
+    const { members } = await this.describe()
+    return members.map(({ assignment }) =>
+      assignment.topicPartitions
+        .flatMap(({ topicName, partitions }) => partitions.map((one) => `${topicName}-${one}`))
+        .join(' '),
+    )
+  }
+
+  async describe(): Promise<DescribedShareGroup> {
+    const group = await this.#settle((host) => describeShareGroup(host, 'g'))
+    assert.ok(!(group instanceof GroupError))
+    return group
+  }
+
+  /** From partition 0 on. Returns the first error. */
+  async alter(topicName: string, offsets: readonly number[], isOfRestore = false): Promise<number> {
+    const topics = [
+      { topicName, topicId: this.rig.idOf(topicName), startOffsets: new Map(offsets.entries()) },
+    ]
+    const outcome = await this.#settle((host) =>
+      alterShareOffsets(host, 'g', topics, { isOfRestore }),
+    )
+    return firstStateError(outcome)?.errorCode ?? 0
+  }
+
+  async deleteOffsets(topicName: string): Promise<number> {
+    const topics = [{ topicName, topicId: this.rig.idOf(topicName) }]
+    return (
+      firstStateError(await this.#settle((host) => deleteShareOffsets(host, 'g', topics)))
+        ?.errorCode ?? 0
+    )
+  }
+
+  /** By partition; undefined where the share coordinator has no state. */
+  startOffsets(topic: string): (number | undefined)[] {
+    const topicId = this.rig.idOf(topic)
+    const length = this.rig.topics.get(topic) ?? 0
+    return Array.from(
+      { length },
+      (_, partition) => this.port.states.get(keyOf({ topicId, partition }))?.startOffset,
+    )
+  }
+
+  async #settle<Result>(act: (host: GroupHost) => Promise<Result>): Promise<Result> {
+    await this.rig.time.settle()
+    const { shard } = this.rig.coordinator.route('g')
+    assert.ok(shard !== undefined)
+    const result = act(shard.host)
+    await this.rig.time.settle()
+    return result
+  }
+}
