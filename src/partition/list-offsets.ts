@@ -204,9 +204,10 @@ async function firstAtOrAfter(
   return undefined
 }
 
+/** Markers count, as in Kafka: among records with old timestamps, a search past them would read the whole log. */
 function firstIn(bytes: Uint8Array, timestampMs: number, logStart: Offset): Hit | undefined {
   for (const at of header.batchesIn(bytes)) {
-    if (header.maxTimestampAt(bytes, at) < timestampMs || header.isControlAt(bytes, at)) continue
+    if (header.maxTimestampAt(bytes, at) < timestampMs) continue
     for (const record of recordsWithoutHeaders(bytes, at)) {
       if (record.timestampMs >= timestampMs && record.offset >= logStart) return record
     }

@@ -4,8 +4,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId, asOffset } from '../base/brand.ts'
 import { Level } from '../base/format-level.ts'
-import { stampBatches } from '../records/batch-header.ts'
+import { stampBatches, summarizeBatches } from '../records/batch-header.ts'
 import { buildMarker } from '../records/markers.ts'
+import { SMALL_STORE } from './testing/batches.ts'
 import { append, create, found, World } from './testing/world.ts'
 
 const update = (base: number) => ({
@@ -40,6 +41,27 @@ test('the checkpoint survives a power cut but not an install, and the files go w
   store.drop(asLogId('a'))
   await world.do(store.close())
   assert.deepEqual(names(), [])
+})
+
+test('a repair deletes the checkpoint', async () => {
+  const world = new World()
+  const first = await world.open({ tailCacheBytes: 1 })
+  await world.do(first.raiseLevel(Level.TRANSACTIONS))
+  const created = create(first)
+  const sent = Array.from({ length: 3 }, () => append(created, SMALL_STORE.directBytesMin + 500))
+  await world.do(created.txnIndex.save(update(1)))
+  await world.do(first.close())
+  const file = await world.do(
+    world.env.disk.open('/data/logs/a.1/00000000000000000000.log', 'write'),
+  )
+  await world.do(file.write([new Uint8Array(100)], sent[0]!.length + 500))
+  await world.do(file.close())
+  const log = found(await world.open({ tailCacheBytes: 1 }))
+  const request = { from: asOffset(1), below: log.end.offset, maxBytes: 1 }
+  await assert.rejects(world.do((async () => log.read(request))()))
+  assert.ok(await world.do(log.txnIndex.readCheckpoint()))
+  assert.equal(await world.do(log.repair(sent[1]!, summarizeBatches(sent[1]!))), 2)
+  assert.equal(await world.do(log.txnIndex.readCheckpoint()), undefined)
 })
 
 test('a marker is accepted when producers are refused for lack of space', async () => {

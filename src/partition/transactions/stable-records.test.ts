@@ -131,6 +131,19 @@ test('a snapshot below a removed marker does not leave its transaction open', as
   assert.equal(restarted.lastStableOffset, 8)
 })
 
+test('a marker that was uncommitted at the snapshot does not move the LSO after a restart', async () => {
+  const { log, partition } = mixed()
+  log.autoCommit = false
+  log.append(markerBatch(3, true))
+  partition.producers.snapshotWanted()
+  partition.close()
+  const { partition: restarted } = fixture({ log })
+  await restarted.stable.load()
+  assert.equal(restarted.lastStableOffset, 5)
+  log.commit()
+  assert.equal(restarted.lastStableOffset, 8)
+})
+
 test('records from the bucket come with its aborted transactions', async () => {
   const { log, partition: before } = mixed()
   const older = new OlderDouble(log, asOffset(2))
