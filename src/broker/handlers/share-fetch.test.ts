@@ -3,6 +3,7 @@ import { test, type TestContext } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { SHARE_STATE_TOPIC } from '../../controller/internal-topics.ts'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
+import { buildBatch } from '../../records/build.ts'
 import { dataRecordsIn } from '../../records/read.ts'
 import { asOffset } from '../../base/brand.ts'
 import { batchOf, produce, rigFor } from '../testing/requests.ts'
@@ -218,4 +219,24 @@ test('a record of the dead-letter topic itself gets no dead letter', async (t) =
   await one.acknowledge([[0, 0, REJECT]])
   await until(async () => (await figures()).startOffset === 1)
   assert.partialDeepStrictEqual(await figures(), { endOffset: 1, archived: 1, deadLettered: 0 })
+})
+
+test('a leader that cannot confirm its leadership delivers nothing', async (t) => {
+  const { send, member, log } = await queue(t)
+  await send('a', 'b')
+  const one = await member('one')
+  assert.equal(await one.acquire({ maxRecords: 1, shareAcquireMode: 1 }), '0-0#1')
+  t.mock.method(log, 'readBarrier', async () => ({ kind: 'unknown', reason: 'quorum-lost' }))
+  assert.partialDeepStrictEqual(await one.fetch(), {
+    error: 'NOT_LEADER_OR_FOLLOWER',
+    acquired: '',
+  })
+})
+
+test('`by_duration` starts at the first record that is young enough', async (t) => {
+  const { rig, send, member } = await queue(t, { 'share.auto.offset.reset': 'by_duration:PT1H' })
+  await send('old')
+  const young = buildBatch([{ key: null, value: null, timestampMs: rig.env.clock.nowMs() }])
+  await produce(await rig.connect(), 'jobs', young)
+  assert.equal(await (await member('one')).acquire(), '1-1#1')
 })

@@ -58,6 +58,15 @@ export class ShareSession {
     return attachment
   }
 
+  forget(partitions: readonly ShareTopicPartition[]): void {
+    if (partitions.length === 0) return
+    for (const partition of partitions) this.partitions.delete(topicPartitionKey(partition))
+    // Nothing else would drop those of deleted topics.
+    for (const [key, { partition }] of this.#attachments) {
+      if (!partition.isOpen) this.#attachments.delete(key)
+    }
+  }
+
   /** The member opens its session again. As in Kafka, it keeps its locks. */
   restart(): void {
     this.epoch = 1
@@ -120,8 +129,7 @@ export class ShareSessions {
       session.epoch = session.epoch === EPOCH_MAX ? 1 : session.epoch + 1
     }
     for (const added of request.added) session.partitions.set(topicPartitionKey(added), added)
-    for (const forgotten of request.forgotten)
-      session.partitions.delete(topicPartitionKey(forgotten))
+    session.forget(request.forgotten)
     this.#partitionCount += session.partitions.size
     return session
   }

@@ -1,0 +1,188 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
+import { seeded } from '../../protocol/testing/random.ts'
+import {
+  type DeliveryProgress,
+  DeliveryState,
+  mergeProgress,
+  NO_DELIVERY_TOTALS,
+} from '../state/share-state.ts'
+import { parseAcknowledgements } from './acknowledgements.ts'
+import { Acquisition } from './acquisition.ts'
+import { type DeliveryRules, DeliveryWindow } from './delivery-window.ts'
+
+const { ACCEPT, RELEASE, REJECT, RENEW } = AcknowledgeType
+const RULES: DeliveryRules = {
+  ...{ lockMs: 1000, deliveryLimit: 5, locksMax: 100, mayRenew: true, hasDeadLetterTopic: false },
+  ...{ backoffMs: 0, backoffMaxMs: 60_000 },
+}
+const EMPTY: DeliveryProgress = { startOffset: 0, stateBatches: [], totals: NO_DELIVERY_TOTALS }
+const at = (ms: number) => ({ monotonicMs: ms, wallMs: 1_000_000 + ms })
+const windowOf = (rules: Partial<DeliveryRules> = {}) =>
+  new DeliveryWindow(EMPTY, { ...RULES, ...rules }, at(0))
+
+/** From a log of `end` records in batches of ten. */
+function acquire(
+  window: DeliveryWindow,
+  end: number,
+  { memberId = 'm', maxRecords = 500, isRecordLimit = false, batchSize = 500, ms = 0 } = {},
+) {
+  const acquisition = new Acquisition({ memberId, maxRecords, isRecordLimit, batchSize })
+  for (let firstOffset = 0; firstOffset < end && !acquisition.isFull; firstOffset += 10) {
+    window.acquire(
+      acquisition,
+      [{ firstOffset, lastOffset: Math.min(firstOffset + 9, end - 1) }],
+      ms,
+      () => true,
+    )
+  }
+  return acquisition.spans
+}
+
+const text = (spans: ReturnType<typeof acquire>): string =>
+  spans.map((span) => `${span.firstOffset}-${span.lastOffset}#${span.deliveryCount}`).join(' ')
+
+function acknowledge(
+  window: DeliveryWindow,
+  [firstOffset, lastOffset, type]: [number, number, number],
+  ms = 0,
+) {
+  assert.equal(window.acknowledge('m', [{ firstOffset, lastOffset, type }], at(ms)), undefined)
+}
+
+test('the acquire modes end at a batch boundary, or at the record limit', () => {
+  assert.equal(text(acquire(windowOf(), 50, { maxRecords: 25, batchSize: 15 })), '0-19#1 20-29#1')
+  assert.equal(text(acquire(windowOf(), 50, { maxRecords: 25, isRecordLimit: true })), '0-24#1')
+})
+
+test('the lock limit counts unfinished records, and does not stop redeliveries', () => {
+  const window = windowOf({ locksMax: 20 })
+  assert.equal(text(acquire(window, 100)), '0-19#1')
+  assert.equal(window.nextAvailable(), Infinity)
+  acknowledge(window, [0, 0, RELEASE])
+  assert.equal(text(acquire(window, 100)), '0-0#2')
+  acknowledge(window, [1, 19, ACCEPT])
+  assert.equal(text(acquire(window, 100, { isRecordLimit: true })), '20-38#1')
+  assert.equal(window.startOffset, 0)
+})
+
+test('the acknowledgements of a request fail together', () => {
+  const window = windowOf()
+  acquire(window, 10)
+  acquire(window, 20, { memberId: 'other' })
+  const both = [0, 10].map((offset) => ({ firstOffset: offset, lastOffset: offset, type: ACCEPT }))
+  assert.match(window.acknowledge('m', both, at(0)) ?? '', /no lock on offset 10/)
+  assert.deepEqual([window.startOffset, window.isChanged], [0, false])
+})
+
+test('malformed acknowledgements are refused', () => {
+  const batch = (firstOffset: number, lastOffset: number, ...acknowledgeTypes: number[]) => ({
+    firstOffset,
+    lastOffset,
+    acknowledgeTypes,
+  })
+  for (const batches of [
+    [batch(2, 1, 1)],
+    [batch(0, 1)],
+    [batch(0, 2, 1, 1)],
+    [batch(0, 0, 5)],
+    [batch(0, 1, 1), batch(1, 2, 1)],
+  ]) {
+    assert.equal(typeof parseAcknowledgements(batches, true), 'string', JSON.stringify(batches))
+  }
+})
+
+test('a lock expires unless it is renewed', () => {
+  const window = windowOf()
+  acquire(window, 2)
+  acknowledge(window, [1, 1, RENEW], 500)
+  window.tick(at(1000))
+  assert.equal(text(acquire(window, 2, { ms: 1000 })), '0-0#2')
+  assert.equal(window.nextDueMs, 1500)
+  window.rules = { ...RULES, mayRenew: false }
+  assert.match(
+    window.acknowledge('m', [{ firstOffset: 1, lastOffset: 1, type: RENEW }], at(0)) ?? '',
+    /renew/,
+  )
+})
+
+test('a record that crashes its consumer is archived alone', () => {
+  const window = windowOf()
+  for (let spans = acquire(window, 40); spans.length > 0; spans = acquire(window, 40)) {
+    if (spans.some(({ firstOffset, lastOffset }) => firstOffset <= 7 && 7 <= lastOffset))
+      window.release('m', at(0))
+    else for (const span of spans) acknowledge(window, [span.firstOffset, span.lastOffset, ACCEPT])
+  }
+  assert.partialDeepStrictEqual(window.takeUpdate(), { startOffset: 40, totals: { archived: 1 } })
+})
+
+test('the back-off doubles up to its maximum, and survives the leader', () => {
+  const rules = { ...RULES, backoffMs: 100, backoffMaxMs: 300 }
+  const window = windowOf(rules)
+  let ms = 0
+  for (const waitMs of [100, 200, 300]) {
+    acquire(window, 1, { ms })
+    acknowledge(window, [0, 0, RELEASE], ms)
+    window.tick(at(ms + waitMs - 1))
+    assert.equal(window.nextAvailable(), 1)
+    window.tick(at((ms += waitMs)))
+    assert.equal(window.nextAvailable(), 0)
+  }
+  const stored = window.takeUpdate()
+  const dueAt = (wallMs: number): number =>
+    new DeliveryWindow(stored, rules, { monotonicMs: 5, wallMs }).nextDueMs
+  assert.deepEqual([dueAt(at(550).wallMs), dueAt(0), dueAt(at(600).wallMs)], [55, 305, Infinity])
+})
+
+test('an archiving record holds the start offset, even below the log start', () => {
+  const window = windowOf({ hasDeadLetterTopic: true })
+  acquire(window, 1)
+  acknowledge(window, [0, 0, REJECT])
+  window.skip({ firstOffset: 0, lastOffset: 4_999_999_999 })
+  assert.deepEqual([window.startOffset, window.nextAvailable()], [0, 5_000_000_000])
+  window.archive({ firstOffset: 0, lastOffset: 0 }, true)
+  assert.partialDeepStrictEqual(window.takeUpdate(), {
+    startOffset: 5_000_000_000,
+    totals: { archived: 1, deadLettered: 1 },
+  })
+})
+
+test('updates in any order and repetition restore exactly the records that are unfinished', () => {
+  for (let seed = 1; seed <= 50; seed++) {
+    const random = seeded(seed)
+    const below = (bound: number): number => Math.floor(random() * bound)
+    const window = windowOf({ locksMax: 30 })
+    const done = new Set<number>()
+    const updates: DeliveryProgress[] = []
+    for (let step = 0; step < 25; step++) {
+      for (const span of acquire(window, 100, {
+        maxRecords: 1 + below(12),
+        isRecordLimit: random() < 0.5,
+      })) {
+        for (let offset = span.firstOffset; offset <= span.lastOffset; offset++) {
+          assert.ok(!done.has(offset), `seed ${seed}: ${offset} is delivered again`)
+          const type = [ACCEPT, RELEASE, RELEASE, REJECT, RENEW][below(5)]!
+          acknowledge(window, [offset, offset, type])
+          if (type === ACCEPT || type === REJECT || (type === RELEASE && span.deliveryCount === 5))
+            done.add(offset)
+        }
+      }
+      const update = window.takeUpdate()
+      for (let copies = 1 + below(2); copies > 0; copies--)
+        updates.splice(below(updates.length + 1), 0, update)
+    }
+    const stored = updates.reduce(mergeProgress, EMPTY)
+    assert.ok(
+      stored.stateBatches.every(({ deliveryState }) => deliveryState !== DeliveryState.ACQUIRED),
+    )
+    const next = new DeliveryWindow(stored, RULES, at(0))
+    for (let offset = 0; offset < 100; offset++) {
+      assert.equal(
+        next.nextAvailable(offset) === offset,
+        !done.has(offset),
+        `seed ${seed}, offset ${offset}`,
+      )
+    }
+  }
+})
