@@ -1,6 +1,7 @@
 // A partition of this node as share groups use it (`src/share/ports.ts`).
 
 import { asOffset } from '../base/brand.ts'
+import { eraOf } from '../base/era.ts'
 import { commitErrorCode } from '../partition/errors.ts'
 import type { FetchAnswer, FetchBounds } from '../partition/fetch.ts'
 import type { Partition } from '../partition/partition.ts'
@@ -36,6 +37,12 @@ export class PartitionShareSource implements ShareSource {
 
   get logStartOffset(): number {
     return this.#partition.log.logStart
+  }
+
+  get eraStartOffset(): number {
+    const { epochs, role, logEnd } = this.#partition.log
+    const first = epochs.entries.find(({ epoch }) => eraOf(epoch) === eraOf(role.epoch))
+    return first?.start ?? logEnd.offset
   }
 
   get isRestoring(): boolean {

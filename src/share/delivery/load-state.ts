@@ -28,7 +28,8 @@ export async function loadShareState(load: StateLoad): Promise<ReportedState | S
   const { id, leaderEpoch, source, client } = load
   // The restore sets the start offset before it releases the topic.
   if (source.isRestoring) return SHARE_SUCCESS
-  const read = await client.send(newStateCommand(StateCommandKind.READ, id, { leaderEpoch }))
+  const reader = { leaderEpoch, startOffset: source.eraStartOffset }
+  const read = await client.send(newStateCommand(StateCommandKind.READ, id, reader))
   const [state] = read.states
   if (state === undefined) return loadProblem(read.errorCode)
   if (state.startOffset !== UNSET_START_OFFSET) return state
@@ -66,6 +67,7 @@ function loadProblem(errorCode: ErrorCode): ShareOutcome {
   return {
     errorCode: ErrorCode.UNKNOWN_SERVER_ERROR,
     errorMessage:
-      'The share group has no state for this partition. Join the group and subscribe to the topic first.',
+      'The share group has no state for this partition. Join the group and subscribe to the topic first. ' +
+      "If a loss in __share_group_state was accepted, reset the group's offsets.",
   }
 }

@@ -1,5 +1,7 @@
 // Decides one command of the share coordinator against the state: the record to append, if any, and the result.
 
+import { asLeaderEpoch } from '../../base/brand.ts'
+import { eraOf } from '../../base/era.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { UNSET_START_OFFSET } from '../../protocol/share-state-port.ts'
 import type { SharePartitionId } from '../ports.ts'
@@ -87,15 +89,36 @@ function initialize(
 
 function read(
   stored: StoredShareState,
-  { leaderEpoch }: StateCommand,
+  { leaderEpoch, startOffset: eraStart }: StateCommand,
   context: StateDecisionContext,
 ): StateDecision {
   const { state } = stored
   if (leaderEpoch < state.leaderEpoch) return refuse(ErrorCode.FENCED_LEADER_EPOCH)
+  const isNewEra = eraOf(asLeaderEpoch(leaderEpoch)) > eraOf(asLeaderEpoch(state.leaderEpoch))
+  // No leader has read a state with epoch -1, so it is as an operator set it.
+  if (isNewEra && state.leaderEpoch >= 0) {
+    const kept = { ...withoutLost(state, eraStart), leaderEpoch }
+    const states = [{ ...summaryOf({ ...stored, state: kept }), stateBatches: kept.stateBatches }]
+    return {
+      result: { ...SUCCEEDED, states },
+      record: nextSnapshot(stored.id, kept, context.nowMs),
+    }
+  }
   const states = [{ ...summaryOf(stored), stateBatches: state.stateBatches }]
   const result = { ...SUCCEEDED, states }
   if (leaderEpoch === state.leaderEpoch) return { result }
   return { result, record: recordOf(stored, { ...state, stateBatches: [] }, leaderEpoch, context) }
+}
+
+/** After an accepted loss the partition has new records from `lostFrom` on, which the group must not take for finished. */
+function withoutLost(state: ShareSnapshot, lostFrom: number): ShareSnapshot {
+  const stateBatches = state.stateBatches
+    .filter(({ firstOffset }) => firstOffset < lostFrom)
+    .map((batch) => ({ ...batch, lastOffset: Math.min(batch.lastOffset, lostFrom - 1) }))
+  return {
+    ...{ ...state, stateBatches, startOffset: Math.min(state.startOffset, lostFrom) },
+    deliveryCompleteCount: Math.min(countOffsets(stateBatches, isDeliveryDone), INT32_MAX),
+  }
 }
 
 function write(

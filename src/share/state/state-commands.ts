@@ -21,7 +21,7 @@ import { deliveryTotalsSchema, stateBatchSchema } from './state-records.ts'
 export const StateCommandKind = {
   /** Replaces the state with an empty one, by `stateEpoch` and `startOffset`. */
   INITIALIZE: 0,
-  /** Returns the whole state, and fences leaders before `leaderEpoch`. */
+  /** Returns the whole state, and fences leaders before `leaderEpoch`. `startOffset` is where the era of that epoch begins. */
   READ: 1,
   /** Merges an update. One that changes nothing writes nothing, and only proves that both epochs are current. */
   WRITE: 2,

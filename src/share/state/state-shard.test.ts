@@ -116,3 +116,13 @@ test('the state of an unknown topic is removed only when the metadata is current
   await shard.removeDeletedTopics()
   assert.equal(await startOffset(), undefined)
 })
+
+test('after an accepted loss, the offsets that the log uses again are not done', async () => {
+  const { run, startOffset } = await shardRig()
+  await run(INITIALIZE, { stateEpoch: 1, startOffset: 9 })
+  await run(READ, { leaderEpoch: 1, startOffset: 0 })
+  await run(READ, { leaderEpoch: 2, startOffset: 0 })
+  assert.equal(await startOffset(), 9)
+  await run(READ, { leaderEpoch: 1_000_001, startOffset: 4 })
+  assert.equal(await startOffset(), 4)
+})
