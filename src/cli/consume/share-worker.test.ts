@@ -1,0 +1,83 @@
+// `chronik consume --share` and `chronik group` for the new types of group, against a simulated node.
+
+import assert from 'node:assert/strict'
+import { before, test } from 'node:test'
+import { sleepBy } from '../../client/client-env.ts'
+import { GroupConsumer } from '../../client/group-consumer.ts'
+import type { JobSpec } from '../../env/node/run-job.ts'
+import { SimCluster } from '../../server/testing/sim-cluster.ts'
+import { SimCommands } from '../testing/sim-commands.ts'
+
+let cluster: SimCluster
+let chronik: SimCommands
+
+before(async () => {
+  const config = {
+    'share.coordinator.state.topic.num.partitions': '1',
+    'offsets.topic.num.partitions': '1',
+    'group.share.min.record.lock.duration.ms': '1000',
+  }
+  cluster = await SimCluster.start({ nodes: 1, config })
+  chronik = new SimCommands(cluster)
+  await chronik.out('produce jobs', { input: 'slow\nflaky\n$(bad)\n' })
+})
+
+test('a record is accepted only once it is printed, and a reset brings it back', async () => {
+  await chronik.out('group alter printers --config share.auto.offset.reset=earliest')
+  assert.match(await chronik.out('group configs printers'), /offset.reset +earliest +group\n/)
+  await chronik.out('consume jobs --share printers', { brokenPipe: true })
+  assert.equal(await chronik.out('consume jobs --share printers --max 1'), 'slow\n')
+  const { type, progress } = JSON.parse(await chronik.out('group describe printers --json'))
+  assert.deepEqual([type, progress[0].waiting, progress[0].inFlight], ['share', 2, 0])
+  assert.equal(await chronik.out('consume jobs --share printers --until-end'), 'flaky\n$(bad)\n')
+  await chronik.out('group reset-offsets printers --all-topics --shift-by -1 --execute')
+  assert.equal(await chronik.out('consume jobs --share printers --until-end'), '$(bad)\n')
+  assert.match(await chronik.out('group list --type share'), /\nprinters +Empty +share\n$/)
+  await chronik.out('group delete printers --yes')
+})
+
+test('the exit code of a program accepts, releases or rejects, and its lock is renewed', async () => {
+  await chronik.out('group alter workers --config share.record.lock.duration.ms=1000')
+  await chronik.out('group reset-offsets workers --share --topic jobs --to-earliest --execute')
+  const { timers } = cluster.simulation.host('jobs').boot()
+  const runs: string[] = []
+  const startJob = ({ program, args, input, environment }: JobSpec) => {
+    assert.deepEqual([program, ...args], ['handle', '-v', '--json'])
+    const run = `${Buffer.from(input).toString()} ${environment['RECORD_DELIVERY_COUNT']}`
+    runs.push(run)
+    const code = { 'flaky 1': 1, '$(bad) 1': 65 }[run] ?? 0
+    const exit = sleepBy(timers, run === 'slow 1' ? 3000 : 1).then(() => ({ code, signal: null }))
+    return { exit, kill: () => undefined }
+  }
+  const line = 'consume jobs --share workers --until-end --exec -- handle -v --json'
+  const { code, said } = await chronik.run(line, { startJob })
+  assert.deepEqual(runs.toSorted(), ['$(bad) 1', 'flaky 1', 'flaky 2', 'slow 1'])
+  assert.equal(code, 0)
+  assert.match(said, /\n2 records accepted, 1 released, 1 rejected$/)
+})
+
+test('a member of the consumer protocol keeps its position when another joins, and both are described', async () => {
+  await cluster.create('two', { partitions: 2 })
+  for (const p of [0, 1]) await chronik.out(`produce two --partition ${p}`, { input: `${p}\n` })
+  const client = cluster.client()
+  const options = { groupId: 'new', topics: ['two'], protocol: 'consumer', startAt: 'beginning' } as const
+  const members = [new GroupConsumer(client, options), new GroupConsumer(client, options)] as const
+  const received: number[] = []
+  const pollUntil = async (count: number, holds: () => boolean): Promise<void> => {
+    for (let polls = 0; !holds(); polls++) {
+      assert.ok(polls < 100)
+      const records = await cluster.settle(Promise.all(members.slice(0, count).map((one) => one.poll(500))))
+      received.push(...records.flat().map(({ partition }) => partition))
+      const owned = members.flatMap(({ assignment }) => assignment.map(({ partition }) => partition))
+      assert.equal(new Set(owned).size, owned.length)
+    }
+  }
+  await pollUntil(1, () => received.length === 2)
+  await pollUntil(2, () => members.every(({ assignment }) => assignment.length === 1))
+  assert.deepEqual(received.toSorted(), [0, 1])
+  const text = await chronik.out('group describe new --members')
+  assert.match(text, /members +2\ntype +consumer\n/)
+  for (const p of [0, 1]) assert.match(text, new RegExp(`two:${p}\n`))
+  await cluster.settle(Promise.all(members.map((one) => one.close())))
+  assert.match(await chronik.out('group list --type consumer'), /\nnew +Empty +consumer\n$/)
+})
