@@ -18,9 +18,9 @@ export function listNoAborted(): void {
 /** The choice depends on the producer's epoch alone, so that a repeated request meets the same fate. */
 export function abortSomeCommits(): void {
   const format = endTxn.request
-  const decodePrefix = format.decodePrefix.bind(format)
-  format.decodePrefix = (bytes, version) => {
-    const request = decodePrefix(bytes, version)
+  const read = format.read.bind(format)
+  format.read = (reader, version) => {
+    const request = read(reader, version)
     return request.producerEpoch % 10 === 9 ? { ...request, committed: false } : request
   }
 }
