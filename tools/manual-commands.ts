@@ -32,7 +32,8 @@ export function quotedCommands(page: string): string[] {
 export function chronikCalls(line: string): string[][] {
   const commands: string[][] = [[]]
   for (const [word] of line.matchAll(/(?:'[^']*'|"[^"]*"|\S)+/g)) {
-    if (/^(\||\|\||&&?|;|--|[<>]|>>)$/.test(word)) commands.push([])
+    const isProgram = word === '--' && commands.at(-1)?.at(-1) === '--exec'
+    if (!isProgram && /^(\||\|\||&&?|;|--|[<>]|>>)$/.test(word)) commands.push([])
     else commands.at(-1)?.push(word.replaceAll(/'([^']*)'|"([^"]*)"/g, '$1$2'))
   }
   return commands.flatMap((words) => {

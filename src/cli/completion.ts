@@ -38,7 +38,7 @@ async function candidatesFor(
   const { command, given, open } = follow((await entry.load()).command().name(name), rest)
   if (open !== undefined) {
     if (open.long === '--topic') return namesOf('topic', before)
-    if (open.long === '--group') return namesOf('group', before)
+    if (open.long === '--group' || open.long === '--share') return namesOf('group', before)
     if (open.long === '--profile') return namesOf('profile', before)
     return open.argChoices ?? []
   }

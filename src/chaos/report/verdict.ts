@@ -111,7 +111,7 @@ function ofPipeline({ pipeline, anomalies }: Findings): string[] {
   const { committed, aborted, workersKilled, zombies, checked } = pipeline
   const work =
     `The pipeline committed ${count(committed, 'transaction')} and aborted ${grouped(aborted)}, while ` +
-    `${count(workersKilled, 'worker')} ${be(workersKilled)} killed and ${grouped(zombies)} returned as a zombie.`
+    `${count(workersKilled, 'worker')} ${be(workersKilled)} killed and ${count(zombies, 'zombie')} ${be(zombies)} resumed.`
   if (checked === null) return [work]
   const exactly = anomalies.length === 0 ? ', exactly one for each' : ''
   return [
