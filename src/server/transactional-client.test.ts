@@ -13,7 +13,10 @@ let cluster: SimCluster
 let client: Cluster
 
 before(async () => {
-  const config = { 'transaction.state.log.num.partitions': '1', 'offsets.topic.num.partitions': '1' }
+  const config = {
+    'transaction.state.log.num.partitions': '1',
+    'offsets.topic.num.partitions': '1',
+  }
   cluster = await SimCluster.start({ nodes: 1, config })
   client = cluster.client()
 })
@@ -24,7 +27,11 @@ async function committedIn(topic: string): Promise<string[]> {
   consumer.assign([{ topic, partition: 0, from: { offset: 0 } }])
   const records = await cluster.settle(consumer.poll(2000))
   consumer.close()
-  return records.map(({ value }) => Buffer.from(value ?? []).toString().trim())
+  return records.map(({ value }) =>
+    Buffer.from(value ?? [])
+      .toString()
+      .trim(),
+  )
 }
 
 for (const protocol of [1, 2] as const) {

@@ -117,7 +117,7 @@ test('a group goes on where it left off, and shows how far it came', async () =>
   const described = await run('group describe readers')
   assert.match(described.out, /^group {5}readers\nstate {5}Empty\nmembers {3}0\n/)
   assert.match(described.out, /\nshared +0 +3 +3 +0\nshared +1 +3 +4 +1\n/)
-  assert.match((await run('group list')).out, /\nreaders +Empty +consumer\n/)
+  assert.match((await run('group list')).out, /\nreaders +Empty +classic\n/)
   assert.match((await run('group list --json')).out, /"groupId":"readers"/)
   assert.match((await run('group describe readers --json')).out, /"committed":3,"end":4/)
   const missing = await run('group describe nobody')
