@@ -7,9 +7,12 @@ import type { Group } from './group.ts'
 import type { GroupHost } from './group-host.ts'
 import { topicIdOf } from './group-records.ts'
 import { offsetTombstone } from './shard-offsets.ts'
+import type { ShardRecord } from './stored-groups.ts'
 
 const CATCH_UP_RETRY_MS = 1_000
 const DROP_RETRY_MS = 10_000
+/** Half of what `appendInPieces` puts in one batch, so that a group's tombstones are rarely split. */
+const FLUSH_RECORDS = 500
 
 export class ShardCleanUp {
   readonly #host: GroupHost
@@ -76,20 +79,28 @@ export class ShardCleanUp {
   /** A pending offset keeps its key and its group: the tombstone would delete it too. */
   #expire(): void {
     const { shard, groups, offsets } = this.#host
+    const records: ShardRecord[] = []
+    const deleted: Group[] = []
+    const flush = (): boolean => {
+      if (!shard.appendInPieces(records.splice(0))) return false
+      for (const group of deleted.splice(0)) this.#host.remove(group, ErrorCode.UNKNOWN_MEMBER_ID)
+      return true
+    }
     for (const group of groups.values()) {
       const { groupId } = group
-      const committed = [...offsets.committed.of(groupId)]
-      const expired = committed.filter(
-        (offset) =>
-          !offsets.isPending(groupId, offset.topic, offset.partition) &&
-          this.#isExpired(group, offset),
-      )
-      if (!shard.appendInPieces(expired.map((key) => offsetTombstone(groupId, key)))) return
-      const hasOffsets = expired.length < committed.length || offsets.hasPending(groupId)
-      if (hasOffsets || !group.isExpirable) continue
-      if (!shard.appendInPieces(group.tombstones())) return
-      this.#host.remove(group, ErrorCode.UNKNOWN_MEMBER_ID)
+      let hasOffsets = offsets.hasPending(groupId)
+      for (const offset of offsets.committed.of(groupId)) {
+        const isPending = offsets.isPending(groupId, offset.topic, offset.partition)
+        if (isPending || !this.#isExpired(group, offset)) hasOffsets = true
+        else records.push(offsetTombstone(groupId, offset))
+      }
+      if (!hasOffsets && group.isExpirable) {
+        records.push(...group.tombstones())
+        deleted.push(group)
+      }
+      if (records.length >= FLUSH_RECORDS && !flush()) return
     }
+    flush()
   }
 
   #isExpired(group: Group, offset: CommittedEntry): boolean {

@@ -42,7 +42,7 @@ export class ConsumerGroupHeartbeatHandler implements ApiHandler<
 
   constructor(services: ConsumerServices) {
     this.#services = services
-    this.#matcher = new PatternMatcher(services.env.timers)
+    this.#matcher = new PatternMatcher(services.env)
   }
 
   handle(

@@ -2,7 +2,7 @@
 // the node; RE2 takes time proportional to the name's length times the pattern's size, which is bounded here.
 
 import type * as re2js from 're2js'
-import type { Timers } from '../../env/env.ts'
+import type { Env } from '../../env/env.ts'
 import { Turns } from '../../env/turns.ts'
 
 /** In characters, with counted repetitions such as `x{100}` written out. */
@@ -15,13 +15,13 @@ const TOKENS = /\\[pPx]\{\w*\}|\\.|\[\^?\]?(?:\[:\w+:\]|\\.|[^\]\\])*\]?|\{(\d+)
 
 /** One for each node. */
 export class PatternMatcher {
-  readonly #timers: Pick<Timers, 'soon'>
+  readonly #env: Pick<Env, 'timers' | 'host'>
   #library: Promise<typeof re2js> | undefined
   /** Patterns are matched one after the other, so that together they take one share of each event loop turn. */
   #last: Promise<unknown> = Promise.resolve()
 
-  constructor(timers: Pick<Timers, 'soon'>) {
-    this.#timers = timers
+  constructor(env: Pick<Env, 'timers' | 'host'>) {
+    this.#env = env
   }
 
   /** Why the pattern is refused; undefined if it is valid. */
@@ -39,7 +39,7 @@ export class PatternMatcher {
     const match = async (): Promise<string[]> => {
       const compiled = await this.#compile(pattern)
       if (typeof compiled === 'string') return []
-      const turns = new Turns(this.#timers)
+      const turns = new Turns(this.#env.timers)
       // Compiling took a turn's share.
       await turns.take(Infinity)
       const matched: string[] = []
@@ -60,7 +60,7 @@ export class PatternMatcher {
     const tooLarge = `The pattern is too large: with its repetitions written out, it may have ${PATTERN_SIZE_MAX} characters.`
     if (pattern.length > PATTERN_SIZE_MAX || expandedSize(pattern) > PATTERN_SIZE_MAX)
       return tooLarge
-    const library = await (this.#library ??= import('re2js'))
+    const library = await (this.#library ??= this.#env.host.compute(() => import('re2js')))
     try {
       const compiled = library.RE2JS.compile(pattern)
       // A character compiles to at most two instructions, unless the estimate misread the pattern.

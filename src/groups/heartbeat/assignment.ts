@@ -16,11 +16,14 @@ export function partitionCountOf(assignment: Assignment): number {
   return count
 }
 
-/** A membership test in constant time. */
+/** A membership test in constant time. A topic may occur several times. */
 export function lookupOf(assignment: Assignment): (topicId: string, partition: number) => boolean {
-  const topics = new Map(
-    assignment.map(({ topicId, partitions }) => [topicId, new Set(partitions)]),
-  )
+  const topics = new Map<string, Set<number>>()
+  for (const { topicId, partitions } of assignment) {
+    const known = topics.get(topicId) ?? new Set()
+    for (const partition of partitions) known.add(partition)
+    topics.set(topicId, known)
+  }
   return (topicId, partition) => topics.get(topicId)?.has(partition) === true
 }
 
