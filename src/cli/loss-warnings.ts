@@ -19,7 +19,8 @@ const OF_INTERNAL_TOPICS: ReadonlyMap<string, string> = new Map([
   ],
   [
     '__share_group_state',
-    'share groups may deliver acknowledged records again, or lose their start offsets and follow share.auto.offset.reset',
+    'share groups may deliver acknowledged records again; a group that has lost a start offset gets no records from that partition ' +
+      'until you run "chronik group reset-offsets"',
   ],
 ])
 

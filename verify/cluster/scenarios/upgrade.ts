@@ -1,6 +1,7 @@
 // A cluster of the released build becomes one of today's, node by node, goes back, and becomes one of today's for good, under load and
 // as docs/operations.md describes it, but that one node of each round is killed. Restarts of the released build alone are done as well, in
-// the same run: no client may be told of anything that those don't tell it.
+// the same run: no client may be told of anything that those don't tell it. Then the upgrade is finalized, and clients that are
+// already connected use transactions and the new groups.
 
 import path from 'node:path'
 import { KNOWN_LEVELS } from '../../../src/base/format-level.ts'
@@ -13,6 +14,7 @@ import type { Delivery, Driver } from '../../../src/chaos/clients/driver.ts'
 import type { Group } from '../group.ts'
 import { clusterCommand, here, restart, type Replacement } from '../restarting.ts'
 import type { Scenario } from '../scenario.ts'
+import { UpgradedClients } from './upgraded-clients.ts'
 
 const TIMEOUT_MS = 60_000
 const MEMBERS = 2
@@ -24,7 +26,8 @@ const upgradeFrom = (name: string, release: Release): Scenario => ({
     'killed in each round; repeated as often as --repeat says',
   holds:
     'nothing is lost; clients see no errors beyond those of an ordinary restart of the old ' +
-    'version; after the upgrade, the old version refuses to open the data',
+    'version; after the upgrade, the old version refuses to open the data, and clients that are ' +
+    'already connected can use transactions, the consumer protocol and share groups',
   nodes: [3, 5, 7],
   missing: whyMissing,
   async run(bench) {
@@ -36,6 +39,8 @@ const upgradeFrom = (name: string, release: Release): Scenario => ({
     await driver.send(30, driver.rate)
     const group = await bench.group(MEMBERS)
     const load = driver.start(driver.rate)
+    const upgraded = new UpgradedClients(bench)
+    await upgraded.createTopic()
     const clients = { driver, group }
     const alone = new Rounds('released build alone', bench, clients)
     const changing = new Rounds('between the builds', bench, clients)
@@ -46,7 +51,11 @@ const upgradeFrom = (name: string, release: Release): Scenario => ({
       await changing.add({ from: here, to: released })
       await changing.add({ from: released, to: here })
     }
-    if (release.level < KNOWN_LEVELS.max) await complete(bench, released)
+    try {
+      if (release.level < KNOWN_LEVELS.max) await finalize(bench, released, upgraded)
+    } finally {
+      await upgraded.close()
+    }
     await load.stop()
     await group.finish()
     bench.requireAcknowledged('under load', driver.deliveries)
@@ -62,11 +71,21 @@ export const upgradeFromFirst = upgradeFrom('upgrade-from-0.1', FIRST_RELEASE)
 
 const ROUNDS_EACH = [1, 2, 3]
 
-/** The end of an upgrade, from where there is no way back: the released build refuses what a node holds, and today's goes on with it. */
-async function complete(bench: Bench, released: string): Promise<void> {
+/** The end of an upgrade, from where there is no way back. A transaction stays open while a node restarts. */
+async function finalize(bench: Bench, released: string, clients: UpgradedClients): Promise<void> {
   const { cluster } = bench
   const [id = 1] = cluster.ids
+  await clients.beforeFinalizing()
   await clusterCommand(cluster, id, here, 'upgrade')
+  const commit = await clients.afterFinalizing()
+  await tryRollback(bench, id, released)
+  await commit()
+  await clients.check()
+}
+
+/** The released build refuses what the node holds, and today's goes on with it. */
+async function tryRollback(bench: Bench, id: number, released: string): Promise<void> {
+  const { cluster } = bench
   await clusterCommand(cluster, id, here, 'drain', String(id))
   await cluster.stop(id)
   cluster.install(id, [released])

@@ -1,0 +1,117 @@
+// Clients that connect before an upgrade is finalized, and afterwards use what the new feature level brings without reconnecting:
+// transactions in both versions, a group of the consumer protocol, and a share group. Clients keep a node's API versions as long as the
+// connection lives, and kafkajs keeps them for ever.
+
+import { isDeepStrictEqual } from 'node:util'
+import kafkajs from 'kafkajs'
+import { waitFor } from '../../../src/chaos/processes/process.ts'
+import { alterConfig } from '../../../src/client/admin-configs.ts'
+import { createTopic } from '../../../src/client/admin-topics.ts'
+import { Cluster } from '../../../src/client/cluster.ts'
+import { GroupConsumer } from '../../../src/client/group-consumer.ts'
+import { TransactionError } from '../../../src/client/transactions/transaction-error.ts'
+import { initialized, transact, workOn } from '../../../src/server/testing/transaction-script.ts'
+import type { Bench } from '../bench.ts'
+
+const TOPIC = 'transfers'
+const TIMEOUT_MS = 60_000
+
+export class UpgradedClients {
+  readonly #bench: Bench
+  readonly #own: Cluster
+  readonly #kafkajs: kafkajs.Producer
+  readonly #committed: string[] = []
+
+  /** Call it while the nodes run the released build. */
+  constructor(bench: Bench) {
+    this.#bench = bench
+    this.#own = new Cluster(bench.env, { bootstrap: [...bench.cluster.kafka.values()] })
+    const kafka = new kafkajs.Kafka({
+      brokers: bench.cluster.bootstrap().split(','),
+      logLevel: kafkajs.logLevel.NOTHING,
+    })
+    this.#kafkajs = kafka.producer({
+      transactionalId: 'kafkajs',
+      createPartitioner: kafkajs.Partitioners.DefaultPartitioner,
+    })
+  }
+
+  async createTopic(): Promise<void> {
+    await createTopic(this.#own, { name: TOPIC, partitions: 1, replicationFactor: 3 })
+  }
+
+  /** All nodes run today's build, and may still go back. */
+  async beforeFinalizing(): Promise<void> {
+    const { nodes } = await this.#own.refresh([TOPIC])
+    for (const node of nodes) await this.#own.connectionTo(node)
+    await this.#kafkajs.connect()
+    try {
+      await initialized(this.#own, 'too-early', { timeoutMs: 5000 })
+      this.#bench.problem('a transactional producer started before the upgrade was finalized')
+    } catch (error) {
+      if (!(error instanceof TransactionError)) throw error
+      this.#bench.say(`transactions before the upgrade is finalized: ${error.message}`)
+    }
+  }
+
+  /** Returns a function that commits a transaction which this leaves open. */
+  async afterFinalizing(): Promise<() => Promise<void>> {
+    for (const protocol of [1, 2] as const) {
+      const producer = await initialized(this.#own, `version-${protocol}`, { protocol })
+      await transact(producer, { topic: TOPIC, values: ['aborted'], end: 'abort' })
+      await transact(producer, { topic: TOPIC, values: [`version ${protocol}`], end: 'commit' })
+      producer.close()
+      this.#committed.push(`version ${protocol}`)
+    }
+    for (const [value, end] of [
+      ['aborted', 'abort'],
+      ['kafkajs', 'commit'],
+    ] as const) {
+      const transaction = await this.#kafkajs.transaction()
+      await transaction.send({ topic: TOPIC, messages: [{ value }] })
+      await transaction[end]()
+    }
+    this.#committed.push('kafkajs')
+    const producer = await initialized(this.#own, 'open')
+    await transact(producer, { topic: TOPIC, values: ['open'], end: 'open' })
+    return async () => {
+      await producer.commit()
+      producer.close()
+      this.#committed.push('open')
+    }
+  }
+
+  /** Each new type of group must get exactly the committed records. */
+  async check(): Promise<void> {
+    const { length } = this.#committed
+    const topics = [TOPIC]
+    const consumer = new GroupConsumer(this.#own, {
+      ...{ groupId: 'readers', topics, protocol: 'consumer', startAt: 'beginning' },
+    })
+    const read: string[] = []
+    await waitFor('the committed records', TIMEOUT_MS, async () => {
+      read.push(...(await consumer.poll(100)).map(({ value }) => Buffer.from(value!).toString()))
+      return read.length < length ? undefined : true
+    })
+    await consumer.close()
+    await alterConfig(
+      this.#own,
+      { type: 'group', name: 'workers' },
+      { 'share.auto.offset.reset': 'earliest', 'share.isolation.level': 'read_committed' },
+    )
+    const worked = await workOn(this.#own, { groupId: 'workers', topics }, length)
+    for (const [who, values] of [
+      ['a consumer group', read],
+      ['a share group', worked],
+    ] as const) {
+      const text = `after the upgrade, ${who} read: ${values.join(', ')}`
+      if (isDeepStrictEqual(values, this.#committed)) this.#bench.say(text)
+      else this.#bench.problem(`${text}; committed were: ${this.#committed.join(', ')}`)
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#own.close()
+    await this.#kafkajs.disconnect()
+  }
+}

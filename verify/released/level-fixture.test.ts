@@ -1,0 +1,155 @@
+// The data directory of a node at feature level 10 opens for ever: with committed, aborted and open transactions, a group of the consumer
+// protocol, and a share group. The node was stopped once, so that it has snapshots, and then killed, so that it has a journal to replay.
+// `CHRONIK_WRITE_FIXTURE=1` writes the fixture if it is missing.
+
+import assert from 'node:assert/strict'
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import path from 'node:path'
+import { test } from 'node:test'
+import { alterConfig, describeConfig } from '../../src/client/admin-configs.ts'
+import { listAllGroups } from '../../src/client/admin-groups.ts'
+import { deleteRecordsBefore } from '../../src/client/admin-topics.ts'
+import { Coordinator } from '../../src/client/coordinator.ts'
+import { GroupConsumer } from '../../src/client/group-consumer.ts'
+import {
+  commitOffsets,
+  fetchCommitted,
+  type OffsetCommitter,
+} from '../../src/client/group-offsets.ts'
+import type { ProducerIdentity } from '../../src/client/produce-batch.ts'
+import { TransactionRequests } from '../../src/client/transactions/transaction-requests.ts'
+import { SimCluster } from '../../src/server/testing/sim-cluster.ts'
+import {
+  initialized,
+  type ScriptedTransaction,
+  SMALL_INTERNAL_TOPICS,
+  transact,
+  valuesOf,
+  workOn,
+} from '../../src/server/testing/transaction-script.ts'
+import { packFiles, unpackFiles } from './packing.ts'
+
+const FIXTURE = path.join(import.meta.dirname, 'level-fixtures', 'level-10')
+const NODE = {
+  nodes: 1,
+  config: SMALL_INTERNAL_TOPICS,
+  bounds: { storage: { journalFileBytes: 1 << 20, directBytesMin: 1024 } },
+}
+const PLACE = { topic: 't', partition: 0 }
+const WORKERS = { groupId: 'workers', topics: ['t'] }
+const WORKERS_CONFIG = { type: 'group', name: 'workers' } as const
+
+interface NotedState {
+  /** In simulated time. */
+  readonly endedMs: number
+  /** Of the transaction that is open. */
+  readonly open: ProducerIdentity
+  readonly member: OffsetCommitter
+}
+
+async function write(): Promise<void> {
+  const cluster = await SimCluster.start(NODE)
+  await cluster.create('t', { configs: { 'segment.bytes': '250000' } })
+  const client = cluster.client()
+  const first = await cluster.settle(initialized(client, 'first', { protocol: 1 }))
+  const second = await cluster.settle(initialized(client, 'second'))
+  const open = await cluster.settle(initialized(client, 'open'))
+  const add = async (producer: typeof open, values: string[], end: ScriptedTransaction['end']) => {
+    await cluster.settle(transact(producer, { topic: 't', values, end, bytes: 100_000 }), 30_000)
+    await cluster.pass(100)
+  }
+  await add(first, ['trimmed'], 'commit')
+  await add(first, ['a', 'b'], 'commit')
+  await add(second, ['aborted 1'], 'abort')
+  await add(second, ['c'], 'commit')
+  await add(open, ['open 1'], 'open')
+  await add(first, ['aborted 2'], 'open')
+  // Moving the log start writes a producer snapshot.
+  await cluster.settle(deleteRecordsBefore(client, [{ ...PLACE, offset: 2 }]))
+  await cluster.stop(1)
+  await cluster.boot(1)
+  await add(first, [], 'abort')
+  await add(second, ['d'], 'commit')
+  await add(open, ['open 2'], 'open')
+  const pending = [{ ...PLACE, offset: 2 }]
+  await cluster.settle(open.sendOffsets('pipeline', pending))
+
+  const configs = {
+    'share.auto.offset.reset': 'earliest',
+    'share.isolation.level': 'read_committed',
+  }
+  await cluster.settle(alterConfig(client, WORKERS_CONFIG, configs))
+  await cluster.settle(
+    workOn(client, WORKERS, 3, (value) => value !== 'b'),
+    30_000,
+  )
+  const reader = new GroupConsumer(client, {
+    ...{ groupId: 'readers', topics: ['t'], protocol: 'consumer', startAt: 'beginning' },
+    autoCommitMs: undefined,
+  })
+  while (reader.assignment.length === 0) await cluster.settle(reader.poll(100))
+  const [coordinator, member] = [new Coordinator(client, 'readers'), reader.committer]
+  const read = [{ ...PLACE, offset: 1 }]
+  await cluster.settle(commitOffsets(coordinator, 'readers', read, member, 5000))
+  cluster.kill(1)
+
+  const files = cluster
+    .host(1)
+    .files.files()
+    .map(({ path: name, file }) => {
+      const content = new Uint8Array(file.bytes)
+      file.read(content, 0)
+      return { name, content }
+    })
+  const state: NotedState = { endedMs: cluster.simulation.nowMs, open: open.identity!, member }
+  mkdirSync(FIXTURE, { recursive: true })
+  writeFileSync(path.join(FIXTURE, 'data'), packFiles(files))
+  writeFileSync(path.join(FIXTURE, 'state.json'), `${JSON.stringify(state, null, 2)}\n`)
+}
+
+async function reopened({ endedMs }: NotedState): Promise<SimCluster> {
+  const cluster = SimCluster.off({ ...NODE, seed: 2 })
+  await cluster.pass(endedMs)
+  const { files } = cluster.host(1)
+  for (const { name, content } of unpackFiles(readFileSync(path.join(FIXTURE, 'data')))) {
+    files.makeDirectory(path.posix.dirname(name))
+    const file = files.createFile(name, 'fixture')
+    file.write(content, 0)
+    files.grew(file, content.length)
+  }
+  await cluster.boot(1)
+  return cluster
+}
+
+test('transactions, a consumer group and a share group continue from a directory of level 10', async () => {
+  if (!existsSync(FIXTURE) && process.env['CHRONIK_WRITE_FIXTURE'] !== undefined) await write()
+  const state = JSON.parse(readFileSync(path.join(FIXTURE, 'state.json'), 'utf8')) as NotedState
+  const cluster = await reopened(state)
+  const client = cluster.client()
+  const offsetsOf = async (group: string): Promise<number[]> => {
+    const fetched = fetchCommitted(new Coordinator(client, group), group, null, 5000)
+    return (await cluster.settle(fetched)).map(({ offset }) => offset)
+  }
+  assert.deepEqual(await cluster.settle(valuesOf(client, 't')), ['a', 'b', 'c'])
+  assert.deepEqual([await offsetsOf('readers'), await offsetsOf('pipeline')], [[1], []])
+  const types = new Map(
+    (await cluster.settle(listAllGroups(client))).map((one) => [one.groupId, one.type]),
+  )
+  assert.deepEqual([types.get('readers'), types.get('workers')], ['consumer', 'share'])
+  const further = [{ ...PLACE, offset: 2 }]
+  await cluster.settle(
+    commitOffsets(new Coordinator(client, 'readers'), 'readers', further, state.member, 5000),
+  )
+  const configs = await cluster.settle(describeConfig(client, WORKERS_CONFIG))
+  const set = configs.filter(({ isDefault }) => !isDefault).map(({ value }) => value)
+  assert.deepEqual(set, ['earliest', 'read_committed'])
+
+  const requests = new TransactionRequests(client, { transactionalId: 'open', timeoutMs: 5000 })
+  await cluster.settle(requests.end(2, state.open, true, () => assert.fail('an unknown outcome')))
+  await cluster.pass(100)
+  const later = ['open 1', 'd', 'open 2']
+  assert.deepEqual(await cluster.settle(valuesOf(client, 't')), ['a', 'b', 'c', ...later])
+  assert.deepEqual(await offsetsOf('pipeline'), [2])
+  const delivered = await cluster.settle(workOn(client, WORKERS, 4), 30_000)
+  assert.deepEqual(delivered.toSorted(), ['b', ...later].toSorted())
+})
