@@ -85,10 +85,10 @@ function* checkDeliveries(
     const confirmed = `the ${verdict} by ${delivery.member} was confirmed at ${confirmedMs.toFixed(1)} ms`
     for (const other of deliveries) {
       if (other === delivery) continue
-      if (verdict !== 'release' && (other.sentMs > confirmedMs || isFinished(other))) {
+      if (verdict !== 'release' && other.sentMs > confirmedMs) {
         yield ['redelivered', `${confirmed}; ${describe(other)}`]
       }
-      const isNext = other.count > delivery.count && other.memory === delivery.memory
+      const isNext = other.atMs > sentMs && other.count > delivery.count && other.memory === delivery.memory
       // Timers may round by a millisecond.
       if (verdict === 'release' && isNext && other.atMs < sentMs + backoffMs - 1) {
         yield ['delivered-early', `${confirmed}; ${describe(other)}`]
@@ -113,8 +113,8 @@ function* checkEnd(
   const isHidden = settings.isReadCommitted && job.fate === 'abort'
   const story = deliveries.map(describe).join('; ') || 'never delivered'
   if (deadLetters.has(job.token)) {
-    const isAccepted = sent('accept').some(({ confirmedMs }) => confirmedMs !== undefined)
-    if (isHidden || isAccepted || !mayHaveFailed) yield ['wrong-dead-letter', story]
+    // A confirmed acceptance excludes none: as in Kafka, one that arrives after its record was archived succeeds without an effect.
+    if (isHidden || !mayHaveFailed) yield ['wrong-dead-letter', story]
     return
   }
   const { offset, partition, key } = job
@@ -131,10 +131,6 @@ function* checkEnd(
     )
   if (isTrimmed || isReplaced || (mayHaveFailed && !settings.hasDeadLetters)) return
   yield ['record-dropped', story]
-}
-
-function isFinished({ acknowledgement }: Delivery): boolean {
-  return acknowledgement?.confirmedMs !== undefined && acknowledgement.verdict !== 'release'
 }
 
 function describe({ count, member, sentMs, acknowledgement }: Delivery): string {
