@@ -14,12 +14,14 @@ import { STOPPING_BUGS } from './bugs-stopping.ts'
 import { TIER_BUGS } from './bugs-tiers.ts'
 import { WIRE_BUGS } from './bugs-wire.ts'
 import { IDENTITY_BUGS } from './bugs-identity.ts'
+import { GROUP_BUGS } from './groups/bugs.ts'
 import type { GroupKind } from './groups/run.ts'
 import type { EnvWrap } from './node.ts'
 import { OPERATOR_BUGS } from './operators/bugs.ts'
 import type { OperatorConditions } from './operators/plan.ts'
 import type { Conditions } from './plan.ts'
 import type { OwnMode } from './summary.ts'
+import { TRANSACTION_BUGS } from './transactions/bugs.ts'
 
 export interface Bug {
   readonly name: string
@@ -54,4 +56,6 @@ export const BUGS: readonly Bug[] = [
   ...NAME_BUGS,
   ...MEMORY_BUGS,
   ...OPERATOR_BUGS,
+  ...TRANSACTION_BUGS,
+  ...GROUP_BUGS,
 ]

@@ -10,6 +10,7 @@ import { runWorkload, STAGE_MS_MAX, stuck, type Workload } from '../workload/run
 import type { WorkloadWorld } from '../workload/world.ts'
 import { checkTransactions } from './check.ts'
 import { emptyHistory } from './history.ts'
+import { forbidOrphans, repeatMarkersLate } from './marker-faults.ts'
 import * as observing from './observing.ts'
 import { Processor } from './processor.ts'
 
@@ -39,8 +40,9 @@ export function runTransactionSeed(options: SeedOptions): Promise<SeedResult> {
         `aborts of version ${version}`,
       ]),
       ...['zombies', 'fenced producers', 'aborts by the coordinator', 'unknown outcomes'],
-      ...['repeated markers', 'failovers between prepare and complete', 'compacted records'],
+      ...['late markers', 'repeated markers', 'failovers between prepare and complete', 'compacted records'],
     ],
+    instrument: (world) => [...repeatMarkersLate(world), forbidOrphans(world)],
     create: (world) => new TransactionWorkload(world),
   })
 }

@@ -213,7 +213,7 @@ function expectRefusal(api: string, outcome: Outcome): void {
 export function builderOf({ chance, env }: Client, writes: readonly Write[]): BatchBuilder {
   const builder = new BatchBuilder()
   for (const { key, token } of writes) {
-    const value = Buffer.from(`${token}\n`.padEnd(chance.pick([20, 200, 900]), '.'))
+    const value = Buffer.from(`${token}\n`.padEnd(chance.pick([20, 200, 500]), '.'))
     builder.append({ key: Buffer.from(key), value, timestampMs: Math.floor(env.clock.nowMs()) })
   }
   return builder

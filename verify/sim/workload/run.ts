@@ -24,6 +24,8 @@ export interface Workload {
 export interface WorkloadKind extends WorkloadNeeds {
   /** Every counter that a long run must reach, beside the common ones. */
   readonly counters: readonly string[]
+  /** Changes the product's classes for one seed, and returns what undoes that. */
+  instrument?(world: WorkloadWorld): readonly (() => void)[]
   create(world: WorkloadWorld): Workload
 }
 
@@ -42,7 +44,7 @@ export async function runWorkload(options: SeedOptions, kind: WorkloadKind): Pro
   const wrap = bug?.wrap?.(bugChance, simulation) ?? ((env) => env)
   const world = new WorkloadWorld(simulation, plan, products, wrap)
   for (const name of [...kind.counters, ...COUNTERS]) world.count(name, 0)
-  const undo = [countInstalls(world), bug?.plant?.(bugChance)]
+  const undo = [countInstalls(world), ...(kind.instrument?.(world) ?? []), bug?.plant?.(bugChance)]
   try {
     await play(world, kind.create(world))
   } catch (error) {
