@@ -43,6 +43,21 @@ export const PARTS: readonly Part[] = [
     sample: [task('sim', '--mode operators --seeds 100 --minutes 1')],
   },
   {
+    name: 'transactions',
+    what: 'exactly-once processing under zombies, late requests and failovers in the simulation',
+    full: [
+      task('sim', '--mode transactions --seeds 1000'),
+      task('sim', '--mode transactions --bugs'),
+    ],
+    sample: [task('sim', '--mode transactions --seeds 100 --minutes 0.4')],
+  },
+  {
+    name: 'groups',
+    what: 'classic, consumer and share groups under failovers, pauses and migration in the simulation',
+    full: [task('sim', '--mode groups --seeds 1000'), task('sim', '--mode groups --bugs')],
+    sample: [task('sim', '--mode groups --seeds 100 --minutes 0.4')],
+  },
+  {
     name: 'storage',
     what: 'the storage engine under simulated kills and power cuts; random histories of tiered topics',
     full: [
@@ -53,7 +68,7 @@ export const PARTS: readonly Part[] = [
   },
   {
     name: 'model',
-    what: 'the replication protocol as a TLA+ model, and its broken variants',
+    what: 'replication and transactions as TLA+ models, and their broken variants',
     full: [task('model')],
     sample: [],
   },

@@ -60,7 +60,8 @@ export const problemMeanings = {
   'record-dropped':
     'A share group passed a record that was not accepted, archived for a reason, or dead-lettered.',
   'record-stuck': 'After the faults had ended, a share group did not finish all records.',
-  'wrong-dead-letter': 'A record was dead-lettered although it was aborted, or neither rejected nor out of attempts.',
+  'wrong-dead-letter':
+    'A record was dead-lettered although it was aborted, or neither rejected nor out of attempts.',
   'no-progress': 'A client made no progress after the faults had ended.',
   stuck: 'A client, backup or restore did not finish.',
   'not-settled': 'After the faults had ended, a partition had no leader or a lagging replica.',

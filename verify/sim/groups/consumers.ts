@@ -17,7 +17,7 @@ type Protocol = 'classic' | 'consumer'
 const SLOTS = 3
 const FIRST_PARTITIONS = 3
 /** The operator prefers each protocol of a rollout for this long. */
-const ROLLOUT_STEP_MS = 1_400
+const ROLLOUT_STEP_MS = 1_000
 const ROLLOUTS: readonly (readonly Protocol[])[] = [
   ['consumer'],
   ['classic', 'consumer'],
@@ -119,9 +119,9 @@ export class ConsumerWorkload implements Workload {
       while (!client.misbehaves(protocol === this.#protocol ? 0.02 : 0.3)) {
         await member.step()
         if (client.misbehaves(0.005)) world.crash(client.name)
-        if (!client.misbehaves(0.015)) continue
+        if (!client.misbehaves(0.025)) continue
         client.note('pauses')
-        await client.sleep(SESSION_MS + client.chance.between(-100, 400))
+        await client.sleep(SESSION_MS + client.chance.between(-100, 700))
         await member.commit()
       }
       client.note('leaves')
@@ -168,7 +168,7 @@ export class ConsumerWorkload implements Workload {
 
 /** Adds partitions at some time during the faults. */
 export async function grow(client: Client, name: string, count: number): Promise<void> {
-  await client.sleep(client.chance.between(300, 3_000))
+  await client.sleep(client.chance.between(300, 2_500))
   for (;;) {
     const { outcome, isRetriable } = await client.call(createPartitions, {
       ...{ to: client.chance.between(1, client.world.plan.nodes), version: 3 },

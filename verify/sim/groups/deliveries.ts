@@ -88,7 +88,8 @@ function* checkDeliveries(
       if (verdict !== 'release' && other.sentMs > confirmedMs) {
         yield ['redelivered', `${confirmed}; ${describe(other)}`]
       }
-      const isNext = other.atMs > sentMs && other.count > delivery.count && other.memory === delivery.memory
+      const isNext =
+        other.atMs > sentMs && other.count > delivery.count && other.memory === delivery.memory
       // Timers may round by a millisecond.
       if (verdict === 'release' && isNext && other.atMs < sentMs + backoffMs - 1) {
         yield ['delivered-early', `${confirmed}; ${describe(other)}`]

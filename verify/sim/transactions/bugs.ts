@@ -34,7 +34,7 @@ const OF_READS: readonly Bug[] = [
     what: 'a fetch also lists transactions whose abort marker lies before it',
     plant: () => {
       const before = new WeakMap<StableRecords, readonly AbortedRange[]>()
-      return       replace(StableRecords.prototype, 'abortedIn', async (self, original, [from, to]) => {
+      return replace(StableRecords.prototype, 'abortedIn', async (self, original, [from, to]) => {
         const listed = await original(from, to)
         const earlier = (before.get(self) ?? []).filter(({ lastOffset }) => lastOffset < from)
         if (listed.length > 0) before.set(self, listed)
@@ -98,13 +98,17 @@ const OF_MARKERS: readonly Bug[] = [
     what: "a partition takes a marker with the epoch of its producer's previous marker for a repeat",
     plant: () => {
       const seen = new WeakMap<PartitionTransactions, Set<string>>()
-      return replace(PartitionTransactions.prototype, 'writeMarker', async (self, original, [marker]) => {
-        const key = `${marker.producerId} ${marker.producerEpoch}`
-        if (seen.get(self)?.has(key) === true) return ErrorCode.NONE
-        const errorCode = await original(marker)
-        if (errorCode === ErrorCode.NONE) seen.set(self, (seen.get(self) ?? new Set()).add(key))
-        return errorCode
-      })
+      return replace(
+        PartitionTransactions.prototype,
+        'writeMarker',
+        async (self, original, [marker]) => {
+          const key = `${marker.producerId} ${marker.producerEpoch}`
+          if (seen.get(self)?.has(key) === true) return ErrorCode.NONE
+          const errorCode = await original(marker)
+          if (errorCode === ErrorCode.NONE) seen.set(self, (seen.get(self) ?? new Set()).add(key))
+          return errorCode
+        },
+      )
     },
   },
   {
@@ -147,7 +151,8 @@ const OF_WRITES: readonly Bug[] = [
     plant: () =>
       replace(TransactionJoins.prototype, 'join', async (_self, original, [join]) => {
         const result = await original(join)
-        if (result.kind === 'joined' || result.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE) return result
+        if (result.kind === 'joined' || result.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE)
+          return result
         return { kind: 'joined', position: { coordinatorEpoch: Infinity, offset: 0 } }
       }),
   },
@@ -175,11 +180,15 @@ const OF_WRITES: readonly Bug[] = [
     name: 'fenced-commit-confirmed',
     what: 'EndTxn of a fenced producer is answered as a success',
     plant: () =>
-      replace(TransactionShard.prototype, 'end', async (_self, original, [id, request, connectedAtMs]) => {
-        const result = await original(id, request, connectedAtMs)
-        const isRefused = result.errorCode === ErrorCode.PRODUCER_FENCED
-        return isRefused ? { errorCode: ErrorCode.NONE, producer: request } : result
-      }),
+      replace(
+        TransactionShard.prototype,
+        'end',
+        async (_self, original, [id, request, connectedAtMs]) => {
+          const result = await original(id, request, connectedAtMs)
+          const isRefused = result.errorCode === ErrorCode.PRODUCER_FENCED
+          return isRefused ? { errorCode: ErrorCode.NONE, producer: request } : result
+        },
+      ),
   },
   {
     name: 'unknown-as-failure',
@@ -210,7 +219,8 @@ const OF_WRITES: readonly Bug[] = [
   {
     name: 'live-transaction-orphaned',
     what: 'the coordinator tells the orphan finder that it does not hold a transaction that it holds',
-    plant: () => replace(TransactionShard.prototype, 'inquire', () => ErrorCode.TRANSACTIONAL_ID_NOT_FOUND),
+    plant: () =>
+      replace(TransactionShard.prototype, 'inquire', () => ErrorCode.TRANSACTIONAL_ID_NOT_FOUND),
   },
 ]
 

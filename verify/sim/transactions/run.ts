@@ -10,6 +10,7 @@ import { runWorkload, STAGE_MS_MAX, stuck, type Workload } from '../workload/run
 import type { WorkloadWorld } from '../workload/world.ts'
 import { checkTransactions } from './check.ts'
 import { emptyHistory } from './history.ts'
+import { runImporter } from './importer.ts'
 import { forbidOrphans, repeatMarkersLate } from './marker-faults.ts'
 import * as observing from './observing.ts'
 import { Processor } from './processor.ts'
@@ -29,18 +30,24 @@ export function runTransactionSeed(options: SeedOptions): Promise<SeedResult> {
       'offsets done',
     ],
     configs: {
-      'transaction.state.log.num.partitions': '2',
+      'transaction.state.log.num.partitions': options.seed % 4 === 0 ? '2' : '1',
       'transaction.state.log.segment.bytes': '4096',
       'transaction.abort.timed.out.transaction.cleanup.interval.ms': '200',
       'chronik.transaction.orphan.check.ms': '200',
     },
     counters: [
+      "transactions of Chronik's client",
       ...[1, 2].flatMap((version) => [
         `commits of version ${version}`,
         `aborts of version ${version}`,
       ]),
       ...['zombies', 'fenced producers', 'aborts by the coordinator', 'unknown outcomes'],
-      ...['late markers', 'repeated markers', 'failovers between prepare and complete', 'compacted records'],
+      ...[
+        'late markers',
+        'repeated markers',
+        'failovers between prepare and complete',
+        'compacted records',
+      ],
     ],
     instrument: (world) => [...repeatMarkersLate(world), forbidOrphans(world)],
     create: (world) => new TransactionWorkload(world),
@@ -54,12 +61,15 @@ class TransactionWorkload implements Workload {
   readonly #processors: readonly Processor[]
   readonly #copies = [...INPUTS, OUTPUT].map((place) => new LogCopy(place))
   readonly #trims: boolean
+  readonly #imports: boolean
+  #imported: Promise<void> | undefined
 
   constructor(world: WorkloadWorld) {
     const chance = world.simulation.chance.split('workload')
     const tiered = () => (world.plan.tiering === undefined ? {} : tieredConfigs(chance))
     this.#world = world
     this.#trims = chance.chance(0.5)
+    this.#imports = chance.split('importer').chance(0.3)
     this.topics = [
       { name: 'events', partitions: INPUTS.length, configs: tiered() },
       { name: OUTPUT.topic, partitions: 1, configs: tiered() },
@@ -79,6 +89,8 @@ class TransactionWorkload implements Workload {
     const world = this.#world
     for (const processor of this.#processors) processor.start()
     void world.spawn('observer', (client) => observing.runObserver(client, this.#history))
+    if (this.#imports)
+      this.#imported = world.spawn('importer', (client) => runImporter(client, this.#history))
     if (this.#trims) void world.spawn('trimmer', (client) => this.#trim(client))
   }
 
@@ -99,7 +111,14 @@ class TransactionWorkload implements Workload {
     if (!progressed) return
     world.phase = 'ending'
     const stopped = world.until(() => this.#processors.every(({ isStopped }) => isStopped))
-    if (!(await world.stage(stopped, STAGE_MS_MAX, stuck('the processors')))) return
+    if (
+      !(await world.stage(
+        Promise.all([stopped, this.#imported]),
+        STAGE_MS_MAX,
+        stuck('the processors'),
+      ))
+    )
+      return
     if (world.plan.lastCut) for (const node of world.rig.nodes) node.powerCut(0)
     let where = ''
     const ended = world.spawn('auditor', (client) =>

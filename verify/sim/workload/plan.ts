@@ -9,7 +9,7 @@ import { makePlan, type Plan, type SomeFaultName } from '../plan.ts'
 import type { SeedOptions } from '../summary.ts'
 
 /** How long faults and clients work against each other. */
-export const TIMELINE_MS = 4_000
+export const TIMELINE_MS = 3_000
 
 /** A fault that waits, from `atMs` on, for a client to reach `moment`, and then strikes the node that the client is talking to. */
 export interface AimedFault {
@@ -61,8 +61,8 @@ export function planWorkload(
   const common = {
     'offsets.topic.num.partitions': '1',
     // The offsets topic has large segments, and is compacted only when they roll by time.
-    'log.roll.ms': String(chance.pick([700, 60_000])),
-    'log.cleaner.backoff.ms': String(chance.pick([200, 500])),
+    'log.roll.ms': String(chance.pick([700, 60_000, 60_000])),
+    'log.cleaner.backoff.ms': String(chance.pick([400, 1_000])),
     'log.cleaner.delete.retention.ms': String(chance.pick([0, 300, 60_000])),
     'log.retention.check.interval.ms': '500',
     'auto.create.topics.enable': 'false',
@@ -79,7 +79,12 @@ export function planWorkload(
     ...{ durationMs: TIMELINE_MS, segmentBytes: 4096, stopWaitMs: 0, victim: undefined },
     ...{ encryption: 'accepted', moves: false, lastLoss: false, lastCut: chance.chance(0.3) },
     syncSlowness: base.syncSlowness.map((slowness) => Math.min(slowness, 20)),
-    storage: { ...base.storage, writebackBytes: 2048, idleWritebackMs: chance.pick([100, 300]) },
+    storage: {
+      ...base.storage,
+      journalFirstFileBytes: 64 * 1024,
+      writebackBytes: 2048,
+      idleWritebackMs: chance.pick([100, 300]),
+    },
     tiering: isTiered ? { ...tiering, bounds: { ...tiering.bounds, pace: TIER_PACE } } : undefined,
     configs: { released: common, today: { ...common, ...needs.configs } },
     delayedShare: chance.pick([0, 0.02, 0.06]),
@@ -111,7 +116,7 @@ function planFaults(
   const names: readonly AimedFault['name'][] =
     only ??
     (nodes === 1 ? OF_ONE_NODE : [...OF_ONE_NODE, ...OF_A_CLUSTER, 'drain', 'drain', 'drain'])
-  const atMs = (): number => chance.between(200, TIMELINE_MS - 600)
+  const atMs = (): number => chance.between(150, TIMELINE_MS - 400)
   const aimed = Array.from({ length: chance.between(2, 5) }, (_, i) => ({
     ...{ index: AIMED_FROM + i, name: chance.pick(names), atMs: atMs() },
     ...{ moment: chance.pick(moments), lagMs: chance.float() * chance.pick([1, 4, 12]) },
