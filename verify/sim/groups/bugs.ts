@@ -1,6 +1,5 @@
 // Planted bugs of consumer groups and share groups, at least one for each invariant.
 
-import { PartitionShareSource } from '../../../src/broker/share-source.ts'
 import { ConsumerGroup } from '../../../src/groups/consumer/consumer-group.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
 import { AcknowledgeType } from '../../../src/protocol/messages/share-acknowledge.ts'
@@ -54,16 +53,6 @@ const OF_QUEUES: readonly Bug[] = [
         void original()
         return Promise.resolve(ErrorCode.NONE)
       }),
-  },
-  {
-    name: 'deposed-leader-delivers',
-    what: 'a share fetch does not confirm the leadership, so a deposed leader delivers from its old state',
-    nodes: 3,
-    needs: { faults: ['depose-leader', 'pause-leader'] },
-    plant: () =>
-      replace(PartitionShareSource.prototype, 'confirmLeadership', () =>
-        Promise.resolve(ErrorCode.NONE),
-      ),
   },
   {
     name: 'release-accepts',

@@ -5,6 +5,7 @@ import { listGroups } from '../../../src/protocol/messages/list-groups.ts'
 import { offsetFetch } from '../../../src/protocol/messages/offset-fetch.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import type { Client } from '../workload/client.ts'
+import { TIMELINE_MS } from '../workload/plan.ts'
 import { STAGE_MS_MAX, stuck, type Workload } from '../workload/run.ts'
 import type { WorkloadWorld } from '../workload/world.ts'
 import { ClassicMember } from './classic-member.ts'
@@ -166,9 +167,9 @@ export class ConsumerWorkload implements Workload {
   }
 }
 
-/** Adds partitions at some time during the faults. */
+/** Adds partitions during the faults, or after them, when no other change makes the group assign again. */
 export async function grow(client: Client, name: string, count: number): Promise<void> {
-  await client.sleep(client.chance.between(300, 2_500))
+  await client.sleep(client.chance.pick([client.chance.between(300, 2_500), TIMELINE_MS + 1_200]))
   for (;;) {
     const { outcome, isRetriable } = await client.call(createPartitions, {
       ...{ to: client.chance.between(1, client.world.plan.nodes), version: 3 },

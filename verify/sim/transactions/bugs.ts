@@ -1,6 +1,6 @@
 // Planted bugs of transactions: one for each anomaly that the checker reports, and those that Jepsen found in other brokers.
 
-import { asOffset } from '../../../src/base/brand.ts'
+import { asOffset, type Offset } from '../../../src/base/brand.ts'
 import { ShardOffsets } from '../../../src/groups/shard-offsets.ts'
 import { Partition } from '../../../src/partition/partition.ts'
 import { SequenceJudge } from '../../../src/partition/sequence-judge.ts'
@@ -33,12 +33,13 @@ const OF_READS: readonly Bug[] = [
     name: 'aborted-list-long',
     what: 'a fetch also lists transactions whose abort marker lies before it',
     plant: () => {
-      const before = new WeakMap<StableRecords, readonly AbortedRange[]>()
-      return replace(StableRecords.prototype, 'abortedIn', async (self, original, [from, to]) => {
-        const listed = await original(from, to)
-        const earlier = (before.get(self) ?? []).filter(({ lastOffset }) => lastOffset < from)
-        if (listed.length > 0) before.set(self, listed)
-        return [...earlier, ...listed]
+      const before = new WeakMap<Partition, readonly AbortedRange[]>()
+      return replace(Partition.prototype, 'fetch', (self, original, [request]) => {
+        const answer = original(request)
+        if (answer instanceof Promise || answer.aborted === undefined) return answer
+        if (answer.aborted.length > 0) before.set(self, answer.aborted)
+        const earlier = before.get(self)?.filter((one) => one.lastOffset < request.fetchOffset)
+        return { ...answer, aborted: [...(earlier ?? []), ...answer.aborted] }
       })
     },
   },
@@ -54,8 +55,8 @@ const OF_READS: readonly Bug[] = [
     name: 'lso-stale',
     what: 'the last stable offset is sometimes one that was cached earlier',
     plant: (chance) => {
-      const cached = new WeakMap<Partition, Partition['lastStableOffset']>()
-      return replaceGetter(Partition.prototype, 'lastStableOffset', (self, original) => {
+      const cached = new WeakMap<StableRecords, Offset | undefined>()
+      return replaceGetter(StableRecords.prototype, 'lastStableOffset', (self, original) => {
         if (chance.chance(0.05)) cached.set(self, original())
         return (chance.chance(0.1) ? cached.get(self) : undefined) ?? original()
       })
@@ -153,7 +154,7 @@ const OF_WRITES: readonly Bug[] = [
         const result = await original(join)
         if (result.kind === 'joined' || result.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE)
           return result
-        return { kind: 'joined', position: { coordinatorEpoch: Infinity, offset: 0 } }
+        return { kind: 'joined' as const, position: { coordinatorEpoch: Infinity, offset: 0 } }
       }),
   },
   {
@@ -162,7 +163,7 @@ const OF_WRITES: readonly Bug[] = [
     plant: () =>
       replace(SequenceJudge.prototype, 'check', (_self, original, args) => {
         const check = original(...args)
-        return check.kind === 'duplicate' ? { kind: 'next' } : check
+        return check.kind === 'duplicate' ? { kind: 'next' as const } : check
       }),
   },
   {
@@ -173,7 +174,7 @@ const OF_WRITES: readonly Bug[] = [
         const result = original(...args)
         if (result.kind === 'accepted' || !self.isLeader) return result
         const at = { baseOffset: asOffset(0), end: self.log.logEnd }
-        return { kind: 'accepted', ...at, logAppendTimeMs: -1, voters: undefined }
+        return { kind: 'accepted' as const, ...at, logAppendTimeMs: -1, voters: undefined }
       }),
   },
   {
