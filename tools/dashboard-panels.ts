@@ -214,10 +214,15 @@ const disk: Row = {
 const clients: Row = {
   title: 'Clients',
   panels: [
-    chart('Lag', 'short', 'The high watermark minus the committed offset of the group.', {
-      expr: 'sum by (group, topic) (chronik_group_lag_records{job="$job", group=~"$group", topic=~"$topic"})',
-      legend: '{{group}} {{topic}}',
-    }),
+    chart(
+      'Lag',
+      'short',
+      'The high watermark minus the committed offset of the group, without transaction markers and aborted records.',
+      {
+        expr: 'sum by (group, topic) (chronik_group_lag_records{job="$job", group=~"$group", topic=~"$topic"})',
+        legend: '{{group}} {{topic}}',
+      },
+    ),
     chart('Members', 'short', 'Members of each consumer group.', {
       expr: 'sum by (group) (chronik_group_members{job="$job", group=~"$group"})',
       legend: '{{group}}',
@@ -226,6 +231,92 @@ const clients: Row = {
       expr: `sum by (quota, user, client_id) (${rate('chronik_quota_throttled_seconds_total')})`,
       legend: '{{quota}} {{user}} {{client_id}}',
     }),
+  ],
+}
+
+const transactions: Row = {
+  title: 'Transactions',
+  panels: [
+    chart('Transactions ended', 'ops', 'Commits and aborts per second.', {
+      expr: `sum by (result) (${rate('chronik_transactions_total')})`,
+      legend: '{{result}}',
+    }),
+    chart('Forced aborts', 'ops', 'Aborts that the producer did not ask for, by reason.', {
+      expr: `sum by (reason) (${rate('chronik_transaction_forced_aborts_total')})`,
+      legend: '{{reason}}',
+    }),
+    chart(
+      'Oldest open transaction',
+      's',
+      'How long the last stable offset has been held back, in the partitions that a node leads.',
+      { expr: `chronik_partitions_oldest_transaction_age_seconds{${at}}`, legend: '{{instance}}' },
+    ),
+    chart('Open transactions', 'short', 'By coordinator.', {
+      expr: `chronik_transactions_open{${at}}`,
+      legend: '{{instance}}',
+    }),
+    chart(
+      'Marker latency',
+      's',
+      'Time from the decision of a transaction until all of its markers are committed.',
+      ...quantiles('chronik_transaction_markers_seconds', 'instance'),
+    ),
+    chart(
+      'Transactional ids',
+      'short',
+      'By coordinator; chronik.transactional.ids.max limits them.',
+      {
+        expr: `chronik_transactional_ids{${at}}`,
+        legend: '{{instance}}',
+      },
+    ),
+  ],
+}
+
+const ofQueues = 'job="$job", group=~"$group", topic=~"$topic"'
+const byQueue = (expr: string, suffix = ''): Query => ({
+  expr: `sum by (group, topic) (${expr})`,
+  legend: `{{group}} {{topic}}${suffix}`,
+})
+
+const queues: Row = {
+  title: 'Queues',
+  panels: [
+    chart(
+      'Queue lag',
+      'short',
+      'Records that a share group has neither accepted nor archived.',
+      byQueue(`chronik_share_lag_records{${ofQueues}}`),
+    ),
+    chart(
+      'In flight',
+      'short',
+      'Records that consumers have locked.',
+      byQueue(`chronik_share_in_flight_records{${ofQueues}}`),
+    ),
+    chart('Acknowledgements', 'ops', 'Records acknowledged per second, by type.', {
+      expr: `sum by (type) (${rate('chronik_share_acknowledged_records_total')})`,
+      legend: '{{type}}',
+    }),
+    chart(
+      'Redeliveries',
+      'ops',
+      "Deliveries per second after a record's first.",
+      byQueue(rate('chronik_share_redelivered_records_total', ofQueues)),
+    ),
+    chart(
+      'Failed records',
+      'ops',
+      'Records per second that were rejected or ran out of attempts, and those of them that have a dead letter.',
+      byQueue(rate('chronik_share_archived_records_total', ofQueues), ' archived'),
+      byQueue(rate('chronik_share_dead_lettered_records_total', ofQueues), ' dead-lettered'),
+    ),
+    chart(
+      'Awaiting a dead letter',
+      'short',
+      'Stays above zero while the dead-letter topic cannot be written.',
+      byQueue(`chronik_share_awaiting_dead_letter_records{${ofQueues}}`),
+    ),
   ],
 }
 
@@ -273,6 +364,8 @@ export const rows: readonly Row[] = [
   replication,
   disk,
   clients,
+  transactions,
+  queues,
   processes,
 ]
 

@@ -12,6 +12,7 @@ const SUBJECTS: readonly Subject[] = [
   'Topics',
   'Records',
   'Consumer groups',
+  'Transactions',
   'Configuration',
   'Users, ACLs and quotas',
   'Watching',

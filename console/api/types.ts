@@ -34,6 +34,12 @@ export type GroupRow = GroupPage['groups'][number]
 export type GroupDetail = Answer<'group'>
 export type GroupMember = GroupDetail['memberList'][number]
 export type GroupOffset = GroupDetail['offsets'][number]
+export type QueueFigures = NonNullable<GroupDetail['queue']>
+
+export type TransactionPage = Answer<'transactions'>
+export type TransactionRow = TransactionPage['transactions'][number]
+export type TransactionDetail = Answer<'transaction'>
+export type HeldPartition = Answer<'topicTransactions'>['partitions'][number]
 
 export type OffsetMove = Answer<'resetOffsets'>['offsets'][number]
 

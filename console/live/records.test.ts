@@ -11,6 +11,7 @@ const search: Search = {
   partition: '',
   from: 'oldest',
   at: '',
+  isolation: '',
   key: '',
   contains: '',
   headerKey: '',

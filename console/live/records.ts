@@ -23,6 +23,8 @@ export interface Search extends Readonly<Record<(typeof RECORD_FILTERS)[number],
   readonly from: 'newest' | 'oldest' | 'offset' | 'time'
   /** The offset or the time. */
   readonly at: string
+  /** Empty: `read_committed`. */
+  readonly isolation: '' | 'read_uncommitted'
 }
 
 export interface Reading {
@@ -211,7 +213,8 @@ export class RecordReader {
   }
 
   #ask(start: Start): Promise<RecordPage> {
-    const asked = { name: this.#search.topic, ...start, ...filtersOf(this.#search) }
+    const { topic: name, isolation } = this.#search
+    const asked = { name, ...start, ...filtersOf(this.#search), ...(isolation && { isolation }) }
     return this.#api.get('/topics/{name}/records', asked, this.#gone.signal)
   }
 

@@ -13,6 +13,7 @@ const sources = {
   static: 'static',
   dynamic: 'dynamic',
   topic: 'topic override',
+  group: 'group override',
 } as const
 
 export function ConfigTable(props: {
@@ -106,7 +107,7 @@ function Edit(props: {
           onInput={(event) => setValue(event.currentTarget.value)}
         />
       </Field>
-      {(source === 'dynamic' || source === 'topic') && (
+      {(source === 'dynamic' || source === 'topic' || source === 'group') && (
         <label class="check">
           <input
             type="checkbox"

@@ -19,6 +19,7 @@ const columns: readonly Column<GroupRow>[] = [
       </a>
     ),
   },
+  { title: 'Type', value: ({ type }) => (type === 'share' ? 'share (queue)' : type) },
   {
     title: 'State',
     value: ({ state }) => state,

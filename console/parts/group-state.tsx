@@ -7,6 +7,8 @@ const moods: Readonly<Record<GroupRow['state'], string>> = {
   Empty: '',
   PreparingRebalance: 'warn',
   CompletingRebalance: 'warn',
+  Assigning: 'warn',
+  Reconciling: 'warn',
   Dead: 'bad',
 }
 

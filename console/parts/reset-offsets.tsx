@@ -84,11 +84,18 @@ export function ResetOffsets(props: {
         <ResetTable
           partitions={partitions}
           committed={group.offsets.filter((one) => one.topic === topic)}
+          isShare={group.type === 'share'}
           moves={preview.data?.offsets ?? []}
           commonOffset={goal.target === 'offset' ? goal.offset : undefined}
           choice={choice}
           onChange={setChoice}
         />
+      )}
+      {group.type === 'share' && (
+        <p>
+          Every message from the new offset on is delivered again, including accepted ones. The
+          delivery counts and totals of these partitions start from zero.
+        </p>
       )}
       {problem !== undefined && <p class="problem">{problem.message}</p>}
     </FormDialog>

@@ -12,6 +12,7 @@ export interface ResetChoice {
 export function ResetTable(props: {
   readonly partitions: readonly PartitionDetail[]
   readonly committed: readonly GroupOffset[]
+  readonly isShare: boolean
   readonly moves: readonly OffsetMove[]
   /** Undefined: the reset is not to an offset, so none can be typed. */
   readonly commonOffset: string | undefined
@@ -48,7 +49,7 @@ export function ResetTable(props: {
               </label>
             </th>
             <th class="number minor">Start and end</th>
-            <th class="number">Committed</th>
+            <th class="number">{props.isShare ? 'Start offset' : 'Committed'}</th>
             {commonOffset !== undefined && <th class="number">Offset</th>}
             <th class="number">New offset</th>
           </tr>

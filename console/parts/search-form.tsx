@@ -48,7 +48,21 @@ export function SearchForm(props: {
           value={search.partition}
           onChange={(partition) => find({ partition })}
         />
-        <Text value={search.contains} done={(contains) => find({ contains })} />
+        <select
+          aria-label="Isolation level"
+          value={search.isolation}
+          onChange={(event) =>
+            find({ isolation: event.currentTarget.value as Search['isolation'] })
+          }
+        >
+          <option value="">Committed only</option>
+          <option value="read_uncommitted">Also open and aborted</option>
+        </select>
+        <TypedSearch
+          label="Find text in messages"
+          value={search.contains}
+          done={(contains) => find({ contains })}
+        />
       </div>
       <div class="tools filters" role="group" aria-label="Filters">
         {FILTER_FIELDS.map(([name, label, hint]) => (
@@ -79,9 +93,14 @@ function useTyped(value: string, done: (value: string) => void): [string, (value
   return [typed, setTyped]
 }
 
-function Text(props: { readonly value: string; readonly done: (value: string) => void }) {
+/** A search field for a search that the node carries out. */
+export function TypedSearch(props: {
+  readonly label: string
+  readonly value: string
+  readonly done: (value: string) => void
+}) {
   const [typed, setTyped] = useTyped(props.value, props.done)
-  return <SearchField label="Find text in messages" value={typed} onChange={setTyped} />
+  return <SearchField label={props.label} value={typed} onChange={setTyped} />
 }
 
 /** Searches once what was typed is a time. */

@@ -1,16 +1,19 @@
-// One consumer group: its lag, committed offsets and members, and resetting its offsets.
+// One group of any type: its lag, offsets, members and configs, and resetting its offsets.
 
 import { useEffect, useMemo, useState } from 'preact/hooks'
-import type { GroupDetail, GroupMember, GroupOffset } from '../api/types.ts'
+import type { GroupDetail, GroupOffset } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { href } from '../live/route.ts'
 import { useAnswer } from '../live/use-answer.ts'
 import { useCell } from '../live/use-cell.ts'
 import { Chart } from '../parts/chart.tsx'
 import { FormDialog } from '../parts/dialog.tsx'
+import { GroupConfigs } from '../parts/group-configs.tsx'
+import { GroupMembers } from '../parts/group-members.tsx'
 import { GroupState } from '../parts/group-state.tsx'
 import { Name } from '../parts/name.tsx'
 import { Page, Panel } from '../parts/page.tsx'
+import { queueColumns, QueueTotals } from '../parts/queue.tsx'
 import { ResetOffsets } from '../parts/reset-offsets.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
 import { Empty, Loaded } from '../parts/state.tsx'
@@ -59,56 +62,53 @@ export function Group({ id }: { readonly id: string }) {
       {dialog === 'reset' && data !== undefined && (
         <ResetOffsets group={data} onDone={group.again} onClose={close} />
       )}
-      {dialog === 'delete' && <DeleteGroup id={id} onClose={close} />}
+      {dialog === 'delete' && (
+        <DeleteGroup id={id} isShare={data?.type === 'share'} onClose={close} />
+      )}
     </Page>
   )
 }
 
-const memberColumns: readonly Column<GroupMember>[] = [
-  {
-    title: 'Client ID',
-    value: ({ clientId }) => clientId,
-    show: ({ clientId }) => <Name text={clientId} />,
-  },
-  { title: 'Member ID', value: ({ id }) => id, show: ({ id }) => <Name text={id} />, minor: true },
-  { title: 'Host', value: ({ host }) => host.replace(/^\//, '') },
-  { title: 'Partitions', value: ({ partitions }) => partitions.length, number: true },
-]
+const TYPE_NAMES: Readonly<Record<GroupDetail['type'], string>> = {
+  classic: 'Classic group',
+  consumer: 'Consumer group (KIP-848)',
+  share: 'Share group (queue)',
+}
 
 function About({ group }: { readonly group: GroupDetail }) {
-  const { members, memberList, offsets, lag, state } = group
-  const clients = new Map(memberList.map(({ id, clientId }) => [id, clientId]))
+  const { id, type, members, memberList, offsets, lag, state, protocol, queue } = group
+  const clients = new Map(memberList.map((member) => [member.id, member.clientId]))
+  const offsetsName = queue === null ? 'committed offsets' : 'start offsets'
   return (
     <>
       <p class="lead">
         <GroupState state={state} />
         {members > 0
           ? `: ${many(members, 'member')}. Offsets can be reset only while the group has no members.`
-          : ': no members. A consumer that joins resumes from the committed offsets.'}
+          : `: no members. A consumer that joins resumes from the ${offsetsName}.`}{' '}
+        <span class="badge">{TYPE_NAMES[type]}</span>{' '}
+        {queue === null && protocol !== '' && (
+          <span class="badge">
+            assignor: <Name text={protocol} />
+          </span>
+        )}
       </p>
-      <LagChart id={group.id} lag={lag} />
+      {queue !== null && <QueueTotals queue={queue} />}
+      <LagChart id={id} lag={lag} />
       <Panel title="Offsets">
         {offsets.length === 0 ? (
-          <Empty title="No committed offsets yet">Consumers commit offsets as they consume.</Empty>
+          <Empty title={`No ${offsetsName} yet`}>They appear once the group consumes.</Empty>
         ) : (
           <SortedTable
             label="Offsets"
-            columns={offsetColumns(clients)}
+            columns={queue === null ? offsetColumns(clients) : shareColumns}
             rows={offsets}
             keyOf={({ topic, partition }) => `${topic}/${partition}`}
           />
         )}
       </Panel>
-      {memberList.length > 0 && (
-        <Panel title="Members">
-          <SortedTable
-            label="Members"
-            columns={memberColumns}
-            rows={memberList}
-            keyOf={(member) => member.id}
-          />
-        </Panel>
-      )}
+      {memberList.length > 0 && <GroupMembers members={memberList} />}
+      {type !== 'classic' && <GroupConfigs id={id} type={type} />}
     </>
   )
 }
@@ -128,18 +128,33 @@ function LagChart({ id, lag }: { readonly id: string; readonly lag: number | nul
   )
 }
 
+const placeColumns: readonly Column<GroupOffset>[] = [
+  {
+    title: 'Topic',
+    value: ({ topic, partition }) => `${topic} ${partition}`,
+    show: ({ topic }) => (
+      <a href={href(['topics', topic])}>
+        <Name text={topic} />
+      </a>
+    ),
+  },
+  { title: 'Partition', value: ({ partition }) => partition, number: true },
+]
+
+const shareColumns: readonly Column<GroupOffset>[] = [
+  ...placeColumns,
+  {
+    title: 'Start offset',
+    value: (o) => o.committed,
+    show: (o) => count(o.committed),
+    number: true,
+  },
+  ...queueColumns,
+]
+
 function offsetColumns(clients: ReadonlyMap<string, string>): readonly Column<GroupOffset>[] {
   return [
-    {
-      title: 'Topic',
-      value: ({ topic, partition }) => `${topic} ${partition}`,
-      show: ({ topic }) => (
-        <a href={href(['topics', topic])}>
-          <Name text={topic} />
-        </a>
-      ),
-    },
-    { title: 'Partition', value: ({ partition }) => partition, number: true },
+    ...placeColumns,
     {
       title: 'Committed offset',
       value: (o) => o.committed,
@@ -162,7 +177,12 @@ function offsetColumns(clients: ReadonlyMap<string, string>): readonly Column<Gr
   ]
 }
 
-function DeleteGroup({ id, onClose }: { readonly id: string; readonly onClose: () => void }) {
+function DeleteGroup(props: {
+  readonly id: string
+  readonly isShare: boolean
+  readonly onClose: () => void
+}) {
+  const { id, isShare, onClose } = props
   const { api, done } = useApp()
   const act = async (): Promise<void> => {
     await api.send('DELETE', '/groups/{id}', { id })
@@ -177,7 +197,13 @@ function DeleteGroup({ id, onClose }: { readonly id: string; readonly onClose: (
       act={act}
       onClose={onClose}
     >
-      <p>Its committed offsets are deleted in every topic. Messages are not affected.</p>
+      <p>
+        {isShare
+          ? 'Its start offsets, acknowledgements and delivery counts are deleted in every topic. ' +
+            'A new group with this ID starts where share.auto.offset.reset says, so it may skip the messages that are waiting.'
+          : 'Its committed offsets are deleted in every topic.'}{' '}
+        Messages are not affected.
+      </p>
     </FormDialog>
   )
 }

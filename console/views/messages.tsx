@@ -6,6 +6,7 @@ import { isFiltered, RecordReader, type Search } from '../live/records.ts'
 import { changeQuery, href } from '../live/route.ts'
 import { useCell } from '../live/use-cell.ts'
 import { ExportRecords } from '../parts/export-records.tsx'
+import { HeldBackNotice } from '../parts/held-back.tsx'
 import { Page } from '../parts/page.tsx'
 import { Produce } from '../parts/produce.tsx'
 import { RecordTable } from '../parts/record-table.tsx'
@@ -32,7 +33,8 @@ export function Messages({ path, query }: ViewProps) {
   const { headerKey = '', headerValue = '', jsonPath = '', jsonValue = '' } = query
   const filters = { key, contains, headerKey, headerValue, jsonPath, jsonValue }
   const start = starts.find((one) => one === from) ?? 'newest'
-  const search = { topic, partition, from: start, at, ...filters }
+  const isolation = query['isolation'] === 'read_uncommitted' ? 'read_uncommitted' : ''
+  const search: Search = { topic, partition, from: start, at, isolation, ...filters }
   const find = (changed: Partial<Search>): void => changeQuery(['messages', topic], changed)
   return (
     <Page
@@ -50,6 +52,14 @@ export function Messages({ path, query }: ViewProps) {
       }
     >
       <SearchForm search={search} find={find} />
+      {isolation === '' ? (
+        <HeldBackNotice topic={topic} partition={partition} />
+      ) : (
+        <Caveat>
+          This list includes the messages of open and aborted transactions, which read_committed
+          consumers do not receive.
+        </Caveat>
+      )}
       <Found key={`${JSON.stringify(search)}${written}`} search={search} />
       {writing && (
         <Produce

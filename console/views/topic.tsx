@@ -7,6 +7,7 @@ import { href } from '../live/route.ts'
 import { useAnswer } from '../live/use-answer.ts'
 import { ConfigTable } from '../parts/config-table.tsx'
 import { GroupTable } from '../parts/group-list.tsx'
+import { HeldBackPanel } from '../parts/held-back.tsx'
 import { Page, Panel } from '../parts/page.tsx'
 import { Replicas } from '../parts/replicas.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
@@ -52,6 +53,7 @@ export function Topic({ name }: { readonly name: string; readonly query: unknown
         )
       }
     >
+      {topic.data && <HeldBackPanel topic={name} />}
       <Loaded answer={topic}>
         {(detail) => (
           <Panel

@@ -11,6 +11,7 @@ import { Messages } from './messages.tsx'
 import { Overview } from './overview.tsx'
 import { Quotas } from './quotas.tsx'
 import { Topics } from './topics.tsx'
+import { Transactions } from './transactions.tsx'
 import { Users } from './users.tsx'
 
 export interface ViewProps {
@@ -28,6 +29,7 @@ export const views: readonly View[] = [
   { path: 'topics', name: 'Topics', key: 't', View: Topics },
   { path: 'messages', name: 'Messages', key: 'm', View: Messages },
   { path: 'groups', name: 'Consumer groups', key: 'g', View: Groups },
+  { path: 'transactions', name: 'Transactions', key: 'r', View: Transactions },
   { path: 'users', name: 'Users', key: 'u', View: Users },
   { path: 'acls', name: 'ACLs', key: 'a', View: Acls },
   { path: 'quotas', name: 'Quotas', key: 'q', View: Quotas },

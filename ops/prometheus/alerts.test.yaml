@@ -267,6 +267,71 @@ tests:
           - labels: 'ALERTS{alertname="ChronikConsumerLagGrowing", alertstate="firing", job="chronik", group="ill", topic="t", severity="warning"}'
             value: 1
 
+  - name: open transactions
+    interval: 1m
+    input_series:
+      # Transactions of four minutes, one after the other; and one that stays open until it times out after 15 minutes.
+      - { series: 'chronik_partitions_oldest_transaction_age_seconds{job="chronik", instance="a"}', values: 0+60x4 0+60x4 0+60x4 0+60x4 0 }
+      - { series: 'chronik_partitions_oldest_transaction_age_seconds{job="chronik", instance="open-ill"}', values: 0+60x15 0x5 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 6m
+        exp_samples: []
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples:
+          - { labels: '{alertname="ChronikTransactionOpenTooLong", instance="open-ill"}', value: 1 }
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 17m
+        exp_samples: []
+
+  - name: queues that discard records
+    interval: 1m
+    input_series:
+      # Every failure has a dead letter; old losses, whose coordinator moves; old losses, reset to zero.
+      - { series: 'chronik_share_archived_records_total{job="chronik", instance="a", group="lettered", topic="t", partition="0"}', values: 0+5x60 }
+      - { series: 'chronik_share_dead_lettered_records_total{job="chronik", instance="a", group="lettered", topic="t", partition="0"}', values: 0+5x60 }
+      - { series: 'chronik_share_archived_records_total{job="chronik", instance="a", group="moved", topic="t", partition="0"}', values: 7x30 stale }
+      - { series: 'chronik_share_dead_lettered_records_total{job="chronik", instance="a", group="moved", topic="t", partition="0"}', values: 0x30 stale }
+      - { series: 'chronik_share_archived_records_total{job="chronik", instance="b", group="moved", topic="t", partition="0"}', values: _x31 7x30 }
+      - { series: 'chronik_share_dead_lettered_records_total{job="chronik", instance="b", group="moved", topic="t", partition="0"}', values: _x31 0x30 }
+      - { series: 'chronik_share_archived_records_total{job="chronik", instance="a", group="reset", topic="t", partition="0"}', values: 7x30 0x30 }
+      - { series: 'chronik_share_dead_lettered_records_total{job="chronik", instance="a", group="reset", topic="t", partition="0"}', values: 0x60 }
+      # One record is lost at minute 30; and a new queue has lost records by its first scrape.
+      - { series: 'chronik_share_archived_records_total{job="chronik", instance="a", group="one-ill", topic="t", partition="0"}', values: 7x29 8x30 }
+      - { series: 'chronik_share_dead_lettered_records_total{job="chronik", instance="a", group="one-ill", topic="t", partition="0"}', values: 2x60 }
+      - { series: 'chronik_share_archived_records_total{job="chronik", instance="a", group="new-ill", topic="t", partition="0"}', values: _x30 3x30 }
+      - { series: 'chronik_share_dead_lettered_records_total{job="chronik", instance="a", group="new-ill", topic="t", partition="0"}', values: _x30 0x30 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 29m
+        exp_samples: []
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 35m
+        exp_samples:
+          - { labels: '{alertname="ChronikQueueDiscardsRecords", group="one-ill"}', value: 1 }
+          - { labels: '{alertname="ChronikQueueDiscardsRecords", group="new-ill"}', value: 1 }
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 50m
+        exp_samples: []
+
+  - name: queues that grow or are stuck
+    interval: 1m
+    input_series:
+      - { series: 'chronik_share_lag_records{job="chronik", instance="a", group="steady", topic="t", partition="0"}', values: 900000x60 }
+      - { series: 'chronik_share_lag_records{job="chronik", instance="a", group="growing-ill", topic="t", partition="0"}', values: 0+500x60 }
+      - { series: 'chronik_share_awaiting_dead_letter_records{job="chronik", instance="a", group="brief", topic="t", partition="0"}', values: 0x45 4x5 0 4x10 }
+      - { series: 'chronik_share_awaiting_dead_letter_records{job="chronik", instance="a", group="stuck-ill", topic="t", partition="0"}', values: 0x45 4x15 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 15m
+        exp_samples: []
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - { labels: '{alertname="ChronikQueueLagGrowing", group="growing-ill"}', value: 1 }
+          - { labels: '{alertname="ChronikDeadLettersStuck", group="stuck-ill"}', value: 1 }
+
   - name: clients wait or are refused
     interval: 1m
     input_series:

@@ -6,6 +6,7 @@ import { commitErrorCode } from '../partition/errors.ts'
 import type { FetchAnswer, FetchBounds } from '../partition/fetch.ts'
 import type { Partition } from '../partition/partition.ts'
 import { onceSafe } from '../partition/produce.ts'
+import { countSkipped } from '../partition/transactions/skipped.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { CommitOutcome } from '../replicated/replicated-log.ts'
 import type { ShareOutcome, ShareSource, SourceRead } from '../share/ports.ts'
@@ -54,6 +55,10 @@ export class PartitionShareSource implements ShareSource {
     if (!readCommitted) return log.highWatermark
     if (stable.lastStableOffset === undefined) void stable.load()
     return stable.lastStableOffset ?? -1
+  }
+
+  countSkipped(from: number, readCommitted: boolean): Promise<number> {
+    return countSkipped(this.#partition, from, readCommitted)
   }
 
   read(from: number, maxBytes: number, readCommitted: boolean): SourceRead | Promise<SourceRead> {

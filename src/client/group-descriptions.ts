@@ -48,7 +48,8 @@ export async function describeGroupsAt(
     [shareGroupDescribe, describeShare],
   ] as const
   for (const [api, describe] of others) {
-    const missing = groupIds.filter((id) => isAbsent(found.get(id)))
+    // Only a classic group can have the empty id; the other APIs refuse it.
+    const missing = groupIds.filter((id) => id !== '' && isAbsent(found.get(id)))
     if (missing.length === 0 || connection.versionOf(api) === undefined) continue
     for (const [id, one] of await describe(connection, missing)) {
       if (!isAbsent(one)) found.set(id, one)

@@ -35,6 +35,8 @@ export const CallMethod = {
   SHARE_STATE: 16,
   /** To the leader of a share partition or of a dead-letter partition. From `Level.SHARE_GROUPS`. */
   SHARE_PARTITION: 17,
+  /** To the leader of partitions: the markers and aborted records ahead of groups, for the lag metrics. From `Level.TRANSACTIONS`. */
+  SKIPPED_OFFSETS: 18,
 } as const
 
 /** What a build says that it answers: all methods up to here. */

@@ -6,11 +6,11 @@ import type { GroupCoordinator } from './group-coordinator.ts'
 /** That are looked at before others have their turn. */
 const GROUPS_PER_TURN = 200
 
-/** `endOf`: where the committed records of a partition end, wherever it is led; undefined: not known. */
+/** `lagOf`: the lag of an offset in a partition, wherever it is led; undefined: not known. */
 export function declareGroupMetrics(
   metrics: Metrics,
   coordinator: Pick<GroupCoordinator, 'coordinated'>,
-  endOf: (topic: string, partition: number) => number | undefined,
+  lagOf: (topic: string, partition: number, offset: number) => number | undefined,
 ): void {
   metrics.readEach(
     'gauge',
@@ -51,17 +51,16 @@ export function declareGroupMetrics(
     'gauge',
     {
       name: 'chronik_group_lag_records',
-      help: 'Consumer lag: the high watermark of a partition minus the committed offset of the group',
+      help: 'Consumer lag: the high watermark minus the committed offset of the group, without transaction markers and aborted records',
       labels: ['group', 'topic', 'partition'],
     },
     function* () {
       let seen = 0
       for (const { group, committed } of coordinator.coordinated()) {
         for (const { topic, partition, entry } of committed) {
-          const end = endOf(topic, partition)
-          if (end === undefined) continue
-          const labels = [group.groupId, topic, String(partition)]
-          yield { labels, value: Math.max(0, end - entry.offset) }
+          const value = lagOf(topic, partition, entry.offset)
+          if (value === undefined) continue
+          yield { labels: [group.groupId, topic, String(partition)], value }
         }
         if (++seen % GROUPS_PER_TURN === 0) yield undefined
       }

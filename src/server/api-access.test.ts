@@ -50,6 +50,7 @@ after(() => node.stop())
 const REFUSALS: Readonly<Record<number, string>> = {
   [AclResource.topic]: 'TOPIC_AUTHORIZATION_FAILED',
   [AclResource.group]: 'GROUP_AUTHORIZATION_FAILED',
+  [AclResource.transactionalId]: 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED',
   [AclResource.cluster]: 'CLUSTER_AUTHORIZATION_FAILED',
 }
 
@@ -71,7 +72,7 @@ const BODIES: Partial<Record<OperationName, object>> = {
 
 test('who may do nothing is refused each operation that takes a right on something', async () => {
   authorizer.may = () => false
-  const params = { name: 'none', id: 'none' }
+  const params = { name: 'none', id: 'none', transactionalId: 'none' }
   for (const [name, { needs, body: schema }] of Object.entries<Operation>(operations)) {
     if (needs === 'nothing' || ('each' in needs && !('named' in needs))) continue
     authorizer.asked.clear()
@@ -82,7 +83,9 @@ test('who may do nothing is refused each operation that takes a right on somethi
         ? [AclResource.cluster, needs.request]
         : 'topic' in needs.named
           ? [AclResource.topic, needs.named.topic]
-          : [AclResource.group, needs.named.group]
+          : 'group' in needs.named
+            ? [AclResource.group, needs.named.group]
+            : [AclResource.transactionalId, needs.named.transactionalId]
     assert.deepEqual([refused.status, refused.code], [403, REFUSALS[resource]], name)
     assert.deepEqual([...authorizer.asked], [`${resource}:${operation}`], name)
   }

@@ -241,6 +241,7 @@ async function startParts(options: ChronikOptions, closing: Closing): Promise<Pa
   declareClusterMetrics(metrics, {
     ...{ nodeId, host, controller, groups },
     ...{ timers: env.timers, cluster: node.cluster, share: broker.share },
+    partitions: broker.partitions,
   })
   await broker.open()
   known.broker.resolve(broker)

@@ -26,9 +26,11 @@ const BOUNDED_LABELS: ReadonlySet<string> = new Set([
   'quota',
   'reason',
   'request',
+  'result',
   'stage',
   'state',
   'topic',
+  'type',
   'user',
 ])
 

@@ -34,7 +34,14 @@ const callRequest = versioned({
     ),
     field(
       'describes',
-      array(struct([field('groupId', string), field('topicId', uuid), field('partition', int32)])),
+      array(
+        struct([
+          field('groupId', string),
+          field('topicId', uuid),
+          field('partition', int32),
+          field('startOffset', int64),
+        ]),
+      ),
     ),
   ],
 })
@@ -54,6 +61,7 @@ const callResponse = versioned({
         struct([
           field('logStartOffset', int64),
           field('endOffset', int64),
+          field('skipped', int64),
           field('inFlight', int64),
           field('deadLetterError', nullable(string)),
         ]),
@@ -63,6 +71,7 @@ const callResponse = versioned({
 })
 
 type CallRequest = ValueOf<typeof callRequest>
+type Described = CallRequest['describes'][number]
 type CallResponse = ValueOf<typeof callResponse>
 export type LeaderFigures = CallResponse['described'][number]
 
@@ -74,6 +83,7 @@ type FindLoaded = (
 const UNKNOWN: LeaderFigures = {
   logStartOffset: -1,
   endOffset: -1,
+  skipped: 0,
   inFlight: -1,
   deadLetterError: null,
 }
@@ -101,7 +111,7 @@ export class ShareLeaderCalls {
   }
 
   /** In the order given; -1 where no leader responds. */
-  async describe(ids: readonly SharePartitionId[]): Promise<LeaderFigures[]> {
+  async describe(ids: readonly Described[]): Promise<LeaderFigures[]> {
     const figures = ids.map(() => UNKNOWN)
     const byLeader = Map.groupBy(ids.keys(), (i) => this.#cluster.leaderOf(ids[i]!))
     const asked = Array.from(byLeader, async ([leader, positions]) => {
@@ -140,12 +150,16 @@ export class ShareLeaderCalls {
     return { appended: await Promise.all(appended), described: await Promise.all(described) }
   }
 
-  async #describe(id: SharePartitionId): Promise<LeaderFigures> {
+  async #describe({ startOffset, ...id }: Described): Promise<LeaderFigures> {
     const source = this.#cluster.source(id)
     if (source === undefined || (await source.confirmLeadership()) !== ErrorCode.NONE)
       return UNKNOWN
+    const isolation = this.#cluster.groupConfigs(id.groupId)['share.isolation.level']
+    const skipped =
+      startOffset < 0 ? 0 : await source.countSkipped(startOffset, isolation === 'read_committed')
     const loaded = this.#findLoaded(id)
     return {
+      skipped,
       logStartOffset: source.logStartOffset,
       endOffset: source.endOffset(false),
       inFlight: loaded?.acquiredCount ?? 0,

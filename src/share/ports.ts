@@ -46,6 +46,8 @@ export interface ShareSource {
   readonly isRestoring: boolean
   /** The high watermark, or the last stable offset; -1 while that is not known. */
   endOffset(readCommitted: boolean): number
+  /** A lower bound of the markers, and under `read_committed` the aborted records, from `from` up to the high watermark. */
+  countSkipped(from: number, readCommitted: boolean): Promise<number>
   /** At least one batch, if there is any below `endOffset`. */
   read(from: number, maxBytes: number, readCommitted: boolean): SourceRead | Promise<SourceRead>
   /** The offset of the first record at or after the time; -1 if there is none. */

@@ -6,7 +6,7 @@ import type { LeaderFigures } from './leader-calls.ts'
 import type { DeliveryTotals } from './state/share-state.ts'
 import type { ReportedState } from './state/state-commands.ts'
 
-/** Counts are of offsets, as Kafka's lag is. -1: the start offset is not chosen yet, or the partition's leader did not respond. */
+/** Counts are of offsets, less known markers. -1: the start offset is not chosen yet, or the partition's leader did not respond. */
 export interface SharePartitionFigures extends ShareTopicPartition, DeliveryTotals {
   readonly topic: string
   readonly startOffset: number
@@ -36,11 +36,15 @@ export function shareLag(
     startOffset,
     deliveryCompleteCount,
   }: Pick<ReportedState, 'startOffset' | 'deliveryCompleteCount'>,
-  { logStartOffset, endOffset }: Pick<LeaderFigures, 'logStartOffset' | 'endOffset'>,
+  {
+    logStartOffset,
+    endOffset,
+    skipped,
+  }: Pick<LeaderFigures, 'logStartOffset' | 'endOffset' | 'skipped'>,
 ): number {
   if (startOffset < 0 || endOffset < 0) return -1
-  // Completed offsets may be among those that retention has deleted.
-  const doneCount = Math.max(deliveryCompleteCount, logStartOffset - startOffset)
+  // Completed offsets may be among those that retention has deleted, and may be markers.
+  const doneCount = Math.max(deliveryCompleteCount, logStartOffset - startOffset, skipped)
   return Math.max(0, endOffset - startOffset - doneCount)
 }
 

@@ -5,7 +5,7 @@ import type { Metrics } from '../base/metrics/registry.ts'
 import { AcknowledgeType } from '../protocol/messages/share-acknowledge.ts'
 import type { Acknowledgement } from './delivery/acknowledgements.ts'
 import type { SharePartitions } from './delivery/share-partitions.ts'
-import type { ShareCluster } from './ports.ts'
+import type { ShareCluster, SharePartitionId } from './ports.ts'
 import { shareLag } from './share-figures.ts'
 import type { ShareCoordinator } from './state/share-coordinator.ts'
 import { countOffsets, DeliveryState, spanSize } from './state/share-state.ts'
@@ -13,14 +13,34 @@ import type { ShareSnapshot } from './state/state-records.ts'
 
 const labels = ['group', 'topic', 'partition']
 
+/** The start offset of a share partition, and the isolation level of its group. */
+export interface SharePosition {
+  readonly topic: string
+  readonly partition: number
+  readonly offset: number
+  readonly readCommitted: boolean
+}
+
+export function sharePositionOf(
+  cluster: Pick<ShareCluster, 'groupConfigs'>,
+  { groupId, partition }: SharePartitionId,
+  topic: string,
+  offset: number,
+): SharePosition {
+  const readCommitted = cluster.groupConfigs(groupId)['share.isolation.level'] === 'read_committed'
+  return { topic, partition, offset, readCommitted }
+}
+
 export interface ShareMetricSources {
-  readonly cluster: Pick<ShareCluster, 'topicById'>
+  readonly cluster: Pick<ShareCluster, 'topicById' | 'groupConfigs'>
   readonly coordinator: Pick<ShareCoordinator, 'coordinated'>
   readonly partitions: Pick<SharePartitions, 'all'>
   readonly sessionCount: () => number
   readonly cacheBytes: () => number
   /** The high watermark of a partition, wherever it is led; undefined: not known. */
   readonly endOf: (topic: string, partition: number) => number | undefined
+  /** A lower bound of the offsets ahead for which no record is delivered. */
+  readonly skippedFrom: (position: SharePosition) => number
 }
 
 /** Returns the function that counts acknowledgements. */
@@ -41,7 +61,7 @@ export function declareAcknowledgementMetric(
 }
 
 export function declareShareMetrics(metrics: Metrics, sources: ShareMetricSources): void {
-  const { cluster, coordinator, partitions, endOf } = sources
+  const { cluster, coordinator, partitions, endOf, skippedFrom } = sources
   metrics.read(
     'gauge',
     { name: 'chronik_share_sessions', help: 'Share sessions on this node' },
@@ -72,7 +92,7 @@ export function declareShareMetrics(metrics: Metrics, sources: ShareMetricSource
   const ofState = (
     name: string,
     help: string,
-    valueOf: (state: ShareSnapshot, topic: string, partition: number) => number,
+    valueOf: (state: ShareSnapshot, topic: string, id: SharePartitionId) => number,
   ): void =>
     metrics.readEach(
       name.endsWith('_total') ? 'counter' : 'gauge',
@@ -80,7 +100,7 @@ export function declareShareMetrics(metrics: Metrics, sources: ShareMetricSource
       function* () {
         for (const { id, state } of coordinator.coordinated()) {
           const topic = cluster.topicById(id.topicId)?.name
-          const value = topic === undefined ? -1 : valueOf(state, topic, id.partition)
+          const value = topic === undefined ? -1 : valueOf(state, topic, id)
           yield topic === undefined || value < 0
             ? undefined
             : { labels: [id.groupId, topic, String(id.partition)], value }
@@ -90,8 +110,12 @@ export function declareShareMetrics(metrics: Metrics, sources: ShareMetricSource
   ofState(
     'chronik_share_lag_records',
     'Records of a partition that a share group has neither accepted nor archived',
-    (state, topic, partition) =>
-      shareLag(state, { logStartOffset: 0, endOffset: endOf(topic, partition) ?? -1 }),
+    (state, topic, id) =>
+      shareLag(state, {
+        logStartOffset: 0,
+        endOffset: endOf(topic, id.partition) ?? -1,
+        skipped: skippedFrom(sharePositionOf(cluster, id, topic, state.startOffset)),
+      }),
   )
   ofState(
     'chronik_share_awaiting_dead_letter_records',

@@ -17,6 +17,8 @@ import {
   declareAcknowledgementMetric,
   declareShareMetrics,
   type ShareMetricSources,
+  type SharePosition,
+  sharePositionOf,
 } from './share-metrics.ts'
 import { ShareCoordinator } from './state/share-coordinator.ts'
 import { ShareStateAdmin } from './state/state-admin.ts'
@@ -69,7 +71,12 @@ export class Share {
   ): Promise<ShareGroupFigures> {
     const { errorCode, states } = await this.state.list(groupId, partitions)
     const leaders = await this.#leaders.describe(
-      states.map(({ topicId, partition }) => ({ groupId, topicId, partition })),
+      states.map(({ topicId, partition, startOffset }) => ({
+        groupId,
+        topicId,
+        partition,
+        startOffset,
+      })),
     )
     const figures = states.flatMap((state, i) => {
       const topic = this.#cluster.topicById(state.topicId)
@@ -87,13 +94,21 @@ export class Share {
     return new Set([...topicIds].flatMap((topicId) => this.#cluster.topicById(topicId)?.name ?? []))
   }
 
-  declareMetrics(metrics: Metrics, endOf: ShareMetricSources['endOf']): void {
+  *coordinatedPositions(): Iterable<SharePosition> {
+    for (const { id, state } of this.coordinator.coordinated()) {
+      const topic = this.#cluster.topicById(id.topicId)
+      if (topic === undefined || state.startOffset < 0) continue
+      yield sharePositionOf(this.#cluster, id, topic.name, state.startOffset)
+    }
+  }
+
+  declareMetrics(metrics: Metrics, ends: Pick<ShareMetricSources, 'endOf' | 'skippedFrom'>): void {
     declareShareMetrics(metrics, {
       ...{
         cluster: this.#cluster,
         coordinator: this.coordinator,
         partitions: this.#partitions,
-        endOf,
+        ...ends,
       },
       sessionCount: () => this.requests.sessions.size,
       cacheBytes: () => this.#cache.bytes,

@@ -55,10 +55,11 @@ export function checkNeeds(
   if (!('named' in needs)) return
   const [name = ''] = Object.values(params)
   if ('topic' in needs.named) check(needs.named.topic, AclResource.topic, name)
-  else check(needs.named.group, AclResource.group, name)
+  else if ('group' in needs.named) check(needs.named.group, AclResource.group, name)
+  else check(needs.named.transactionalId, AclResource.transactionalId, name)
 }
 
-/** Says the same whether there is such a topic or group or not. */
+/** Says the same whether there is such a resource or not. */
 export function notAllowed(operation: AclOperation, resource: AclResource, name: string): ApiError {
   const message = (what: string): string =>
     `not authorized to access ${what}: the ACL operation ${operationName(operation)} is required`
@@ -67,6 +68,11 @@ export function notAllowed(operation: AclOperation, resource: AclResource, name:
       return new ApiError('TOPIC_AUTHORIZATION_FAILED', message(`topic ${name}`))
     case AclResource.group:
       return new ApiError('GROUP_AUTHORIZATION_FAILED', message(`group ${name}`))
+    case AclResource.transactionalId:
+      return new ApiError(
+        'TRANSACTIONAL_ID_AUTHORIZATION_FAILED',
+        message(`transactional id ${name}`),
+      )
     default:
       return new ApiError('CLUSTER_AUTHORIZATION_FAILED', message('the cluster'))
   }

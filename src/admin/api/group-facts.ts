@@ -4,16 +4,18 @@ import { KafkaError } from '../../client/client-error.ts'
 import type { BrokerConnection } from '../../client/connection.ts'
 import { type DescribedGroup, describeGroupsAt } from '../../client/group-descriptions.ts'
 import { groupsOfNode, isComplete } from '../../client/group-list.ts'
-import { keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
+import type { TopicPartition } from '../../client/partition-offsets.ts'
+import { shareOffsetsAt } from '../../client/share/admin-share-offsets.ts'
 import { Turns } from '../../env/turns.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ResponseOf } from '../../protocol/message.ts'
 import { offsetFetch } from '../../protocol/messages/offset-fetch.ts'
 import { OFFSETS_TOPIC } from '../../controller/metadata-image.ts'
 import type { Here } from './here.ts'
-import { askNode, type ByPartition, endsOf } from './leaders.ts'
+import { type Lags, lagsOf, sumOfKnown } from './lag.ts'
+import { askNode } from './leaders.ts'
 import type { AnswerOf, May } from './operation.ts'
-import type { groupOperations } from './operations/groups.ts'
+import { GROUP_STATES, type groupOperations } from './operations/groups.ts'
 import { mayDescribeGroup, mayDescribeTopic } from './visible.ts'
 
 type GroupRow = AnswerOf<(typeof groupOperations)['groups']>['groups'][number]
@@ -27,6 +29,8 @@ const GROUPS_PER_REQUEST = 100
 const OFFSETS_PER_REQUEST = 500
 /** To look at one is little work. */
 const OFFSETS_PER_STEP = 50
+/** Share groups whose offsets are requested at the same time. */
+const SHARE_GROUPS_AT_ONCE = 50
 
 const NOT_FOUND = ErrorCode.GROUP_ID_NOT_FOUND
 
@@ -75,11 +79,12 @@ export async function summariesOf(
     [...byNode].map(([nodeId, ids]) =>
       askNode(here, nodeId, async (connection) => {
         await describe(connection, ids, groups)
-        await askCommitted(
-          connection,
+        const { share = [], consumer = [] } = Object.groupBy(
           ids.filter((id) => mayDescribeGroup(may, id)),
-          committed,
+          (id) => (groups.get(id)?.type === 'share' ? 'share' : 'consumer'),
         )
+        await askCommitted(connection, consumer, committed)
+        await askShareOffsets(connection, share, committed)
       }),
     ),
   )
@@ -87,26 +92,28 @@ export async function summariesOf(
   await keepTopics(turns, committed, (name) =>
     topic === undefined ? mayDescribeTopic(may, name) : name === topic,
   )
-  const partitions = new Map<string, Committed>()
-  for (const list of committed.values()) {
-    for await (const one of turns.each(list)) if (exists(here, one)) partitions.set(keyOf(one), one)
-  }
-  const ends = await endsOf(here, [...partitions.values()])
+  // A response that comes late must not add offsets whose lag was not asked for.
+  const offsets = new Map(committed)
+  const positions = [...offsets.values()].flatMap((list) =>
+    list.filter(({ shareLag }) => shareLag === undefined),
+  )
+  const lags = await lagsOf(here, positions)
   const rows: GroupRow[] = []
   for (const id of groupIds) {
     const group = groups.get(id)
     if (group === undefined) continue
-    const there = committed.get(id)
+    const there = offsets.get(id)
     if (topic !== undefined && there?.length === 0 && !hasNow(group, topic)) continue
     // ListGroups tells the id and the state; the rest takes DescribeGroups.
     const isDescribable = mayDescribeGroup(may, id)
     rows.push({
       id,
+      type: group.type,
       state: stateOf(group.state),
       protocol: isDescribable ? group.protocol : '',
       members: isDescribable ? group.members.length : null,
       coordinator: coordinators.get(id) ?? null,
-      lag: there === undefined ? null : await lagOf(here, turns, there, ends),
+      lag: there === undefined ? null : await lagOf(here, turns, there, lags),
     })
   }
   return { groups: rows, complete: groupIds.every((id) => groups.has(id)) }
@@ -135,27 +142,21 @@ export function exists({ admin }: Here, { topic, partition }: TopicPartition): b
   return partition < admin.partitionCount(topic)
 }
 
-/** Null where one is not known: a sum that lacks something would look like progress. */
 async function lagOf(
   here: Here,
   turns: Turns,
   partitions: readonly Committed[],
-  ends: ByPartition<number>,
+  lags: Lags,
 ): Promise<number | null> {
-  let sum = 0
-  for await (const one of turns.each(partitions)) {
-    if (!exists(here, one)) continue
-    const end = ends.get(keyOf(one))
-    if (end === undefined) return null
-    sum += Math.max(0, end - one.committed)
-  }
-  return sum
+  await turns.take(partitions.length / OFFSETS_PER_STEP)
+  const existing = partitions.filter((one) => exists(here, one))
+  return sumOfKnown(
+    existing.map((one) => (one.shareLag === undefined ? lags.lagOf(one) : one.shareLag)),
+  )
 }
 
-const STATES: readonly State[] = ['Stable', 'PreparingRebalance', 'CompletingRebalance', 'Empty']
-
 export function stateOf(text: string): State {
-  return STATES.find((state) => state === text) ?? 'Dead'
+  return GROUP_STATES.find((state) => state === text) ?? 'Dead'
 }
 
 /** Without those that the node does not coordinate any more. */
@@ -175,6 +176,30 @@ async function describe(
 
 interface Committed extends TopicPartition {
   readonly committed: number
+  /** Only for a share group, whose coordinator reports the lag; null if it could not. */
+  readonly shareLag?: number | null
+}
+
+/** Leaves out the groups for which the request fails, and the partitions that no member has fetched from. */
+async function askShareOffsets(
+  connection: BrokerConnection,
+  groupIds: readonly string[],
+  found: Map<string, readonly Committed[]>,
+): Promise<void> {
+  const ask = async (groupId: string): Promise<void> => {
+    try {
+      const started = (await shareOffsetsAt(connection, groupId)).flatMap(
+        ({ topic, partition, startOffset: committed, lag: shareLag }) =>
+          committed === null ? [] : [{ topic, partition, committed, shareLag }],
+      )
+      found.set(groupId, started)
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error
+    }
+  }
+  for (let at = 0; at < groupIds.length; at += SHARE_GROUPS_AT_ONCE) {
+    await Promise.all(groupIds.slice(at, at + SHARE_GROUPS_AT_ONCE).map(ask))
+  }
 }
 
 /** Nobody says beforehand how much a group has committed: as many are asked for at once as those before them let expect. */

@@ -10,6 +10,7 @@ import { securityHandlers } from './handlers/security.ts'
 import { sessionHandlers } from './handlers/session.ts'
 import { tierHandlers } from './handlers/tiers.ts'
 import { topicHandlers } from './handlers/topics.ts'
+import { transactionHandlers } from './handlers/transactions.ts'
 import { watchHandlers } from './handlers/watch.ts'
 import type { Handlers } from './here.ts'
 import { openApi } from './openapi.ts'
@@ -21,6 +22,7 @@ export const handlers: Handlers<Operations> = {
   ...topicHandlers,
   ...recordHandlers,
   ...groupHandlers,
+  ...transactionHandlers,
   ...configHandlers,
   ...securityHandlers,
   ...watchHandlers,

@@ -26,8 +26,20 @@ export interface Here {
   readonly watch: ClusterWatch
   readonly feed: Feed
   readonly reports: ChaosReports
-  /** Requests that look through records: each may hold tens of megabytes. */
+  /** Requests that scan records or list transactional ids: each may hold tens of megabytes. */
   readonly scans: Limiter
+}
+
+/** Runs `scan` once `scans` has a free slot. */
+export function withScanSlot<T>({ scans }: Here, scan: () => Promise<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    scans.run(
+      () =>
+        void scan()
+          .then(resolve, reject)
+          .finally(() => scans.release()),
+    )
+  })
 }
 
 /** For every operation of a table, who carries it out. Throws ApiError, and what the Kafka client throws. */

@@ -75,6 +75,51 @@ export function endsOf(
   return offsetsAt(here, partitions, LATEST)
 }
 
+export function stableEndsOf(
+  here: Here,
+  partitions: readonly TopicPartition[],
+): Promise<ByPartition<number>> {
+  return offsetsAt(here, partitions, LATEST, 'read_committed')
+}
+
+export interface EndAhead {
+  /** The high watermark. */
+  readonly end: number
+  /** A lower bound of the markers and aborted records from `lagFrom` up to `end`. */
+  readonly skipped: number
+}
+
+/** `lagFrom`: a reader's offset, or -1. Each partition may be named once. */
+export function endsAhead(
+  here: Here,
+  readers: readonly (TopicPartition & { readonly lagFrom: number })[],
+): Promise<ByPartition<EndAhead>> {
+  return askLeaders(here, readers, async (connection, led) => {
+    const from = new Map(led.map((one) => [keyOf(one), one.lagFrom]))
+    const answer = await connection.request(listOffsets, () => ({
+      replicaId: -1,
+      isolationLevel: ISOLATION_CODES.read_uncommitted,
+      topics: byTopic(led).map(([name, list]) => ({
+        name,
+        partitions: list.map(({ partition, lagFrom }) => ({
+          partitionIndex: partition,
+          timestamp: LATEST,
+          lagFrom,
+        })),
+      })),
+    }))
+    return answer.topics.flatMap(({ name, partitions }) =>
+      partitions
+        .filter(({ errorCode }) => errorCode === 0)
+        .map(({ partitionIndex, offset: end, lag }) => {
+          const key = keyOf({ topic: name, partition: partitionIndex })
+          const skipped = lag < 0 ? 0 : Math.max(0, end - (from.get(key) ?? end) - lag)
+          return [key, { end, skipped }] as const
+        }),
+    )
+  })
+}
+
 /** Where the logs of their leaders begin on disk. */
 export function localStartsOf(
   here: Here,
@@ -176,12 +221,12 @@ export function noLeader({ topic, partition }: TopicPartition): ApiError {
   )
 }
 
-async function askLeaders<T>(
+export async function askLeaders<T, Asked extends TopicPartition>(
   here: Here,
-  partitions: readonly TopicPartition[],
+  partitions: readonly Asked[],
   ask: (
     connection: BrokerConnection,
-    led: readonly TopicPartition[],
+    led: readonly Asked[],
   ) => Promise<readonly (readonly [string, T])[]>,
 ): Promise<ByPartition<T>> {
   const found = new Map<string, T>()
@@ -201,11 +246,11 @@ async function askLeaders<T>(
 }
 
 /** Without those that nobody leads. */
-async function byLeader(
+async function byLeader<Asked extends TopicPartition>(
   { admin, timers }: Here,
-  partitions: readonly TopicPartition[],
-): Promise<ReadonlyMap<number, readonly TopicPartition[]>> {
-  const leaders = new Map<number, TopicPartition[]>()
+  partitions: readonly Asked[],
+): Promise<ReadonlyMap<number, readonly Asked[]>> {
+  const leaders = new Map<number, Asked[]>()
   for await (const one of new Turns(timers).each(partitions)) {
     const [view] = admin.eachPartition(one.topic, one.partition)
     const leader = view?.leader ?? null

@@ -58,9 +58,12 @@ interface OperationFacts {
   readonly errors?: readonly ApiErrorCode[]
 }
 
-/** This on the topic or the group that the path names, or the request is refused before anybody looks for it. */
+/** This on the topic, group or transactional id that the path names, or the request is refused before anybody looks for it. */
 export interface NeedsOfNamed {
-  readonly named: { readonly topic: AclOperation } | { readonly group: AclOperation }
+  readonly named:
+    | { readonly topic: AclOperation }
+    | { readonly group: AclOperation }
+    | { readonly transactionalId: AclOperation }
   readonly each?: NeedsOfEach
 }
 
@@ -85,6 +88,7 @@ export type Subject =
   | 'Topics'
   | 'Records'
   | 'Consumer groups'
+  | 'Transactions'
   | 'Configuration'
   | 'Users, ACLs and quotas'
   | 'Watching'

@@ -10,6 +10,7 @@ import { securityOperations } from './operations/security.ts'
 import { sessionOperations } from './operations/session.ts'
 import { topicOperations } from './operations/topics.ts'
 import { tierOperations } from './operations/tiers.ts'
+import { transactionOperations } from './operations/transactions.ts'
 import { watchOperations } from './operations/watch.ts'
 
 export const operations = {
@@ -18,6 +19,7 @@ export const operations = {
   ...topicOperations,
   ...recordOperations,
   ...groupOperations,
+  ...transactionOperations,
   ...configOperations,
   ...securityOperations,
   ...watchOperations,

@@ -19,13 +19,15 @@ export async function pageOfNames(
     readonly search?: string | undefined
     readonly after?: string | undefined
     readonly limit: number
+    /** Names that fail it are neither listed nor counted. */
+    readonly isVisible?: (name: string) => boolean
   },
 ): Promise<PageOfNames> {
-  const { search = '', after, limit } = page
+  const { search = '', after, limit, isVisible = () => true } = page
   const wanted = search.toLowerCase()
   let total = 0
   const matches = (name: string): boolean => {
-    if (!name.toLowerCase().includes(wanted)) return false
+    if (!name.toLowerCase().includes(wanted) || !isVisible(name)) return false
     total++
     return true
   }

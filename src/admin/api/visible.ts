@@ -8,7 +8,7 @@ import type { Event } from '../watch/cluster-watch.ts'
 import type { May } from './operation.ts'
 
 const { alter, describe, describeConfigs } = AclOperation
-const { cluster, group, topic } = AclResource
+const { cluster, group, topic, transactionalId } = AclResource
 
 /** Only an ACL for all resources of a type matches this name. */
 const ANY_NAME = '*'
@@ -25,6 +25,8 @@ const NODE_FIELDS: ReadonlySet<string> = new Set([
 
 export const mayDescribeTopic = (may: May, name: string): boolean => may(describe, topic, name)
 export const mayDescribeGroup = (may: May, id: string): boolean => may(describe, group, id)
+export const mayDescribeTransaction = (may: May, id: string): boolean =>
+  may(describe, transactionalId, id)
 
 /** Decides by the ACLs of this moment, so a stream makes a new one each time. */
 export function eventFilter(
@@ -36,6 +38,10 @@ export function eventFilter(
     const { topic: name, group: id, action, principals } = fields
     if (typeof name === 'string' && !mayDescribeTopic(may, name)) return false
     if (typeof id === 'string' && !mayDescribeGroup(may, id)) return false
+    // The log shortens long transactional ids, so the ACLs of the id as logged do not suffice.
+    const logged = fields['transactionalId']
+    const ids = typeof logged === 'string' ? [ANY_NAME, logged] : []
+    if (!ids.every((one) => mayDescribeTransaction(may, one))) return false
     // Audit records say who did what to anything at all.
     const isAudit = action !== undefined || principals !== undefined
     if (isAudit && !may(alter, cluster, CLUSTER_NAME)) return false

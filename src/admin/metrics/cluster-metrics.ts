@@ -10,6 +10,11 @@ import type { ClusterNode } from '../../cluster/cluster-node.ts'
 import type { RaftLogHost } from '../../replicated/raft-log-host.ts'
 import type { Share } from '../../share/share.ts'
 import { EndOffsets } from './end-offsets.ts'
+import {
+  type ReaderPosition,
+  SkippedOffsets,
+  type SkippedOffsetsOptions,
+} from './skipped-offsets.ts'
 
 export interface ClusterParts {
   readonly nodeId: NodeId
@@ -18,7 +23,8 @@ export interface ClusterParts {
   readonly host: RaftLogHost
   readonly controller: MetadataView
   readonly groups: GroupCoordinator
-  readonly share: Pick<Share, 'coordinatedTopics' | 'declareMetrics'>
+  readonly share: Pick<Share, 'coordinatedTopics' | 'coordinatedPositions' | 'declareMetrics'>
+  readonly partitions: SkippedOffsetsOptions['partitions']
 }
 
 export function declareClusterMetrics(metrics: Metrics, parts: ClusterParts): void {
@@ -60,9 +66,36 @@ export function declareClusterMetrics(metrics: Metrics, parts: ClusterParts): vo
     calls: cluster.calls,
     topics: () => topicsRead(groups, share),
   })
+  const skipped = new SkippedOffsets({
+    ...parts,
+    calls: cluster.calls,
+    positions: () => positionsOf(groups, share),
+  })
   metrics.beforeReading(() => ends.refresh())
-  declareGroupMetrics(metrics, groups, (topic, partition) => ends.of(topic, partition))
-  share.declareMetrics(metrics, (topic, partition) => ends.of(topic, partition))
+  metrics.beforeReading(() => skipped.refresh())
+  declareGroupMetrics(metrics, groups, (topic, partition, offset) => {
+    const end = ends.of(topic, partition)
+    if (end === undefined) return undefined
+    return Math.max(0, end - offset - skipped.of({ topic, partition, offset, readCommitted: true }))
+  })
+  share.declareMetrics(metrics, {
+    endOf: (topic, partition) => ends.of(topic, partition),
+    skippedFrom: (position) => skipped.of(position),
+  })
+}
+
+/** The broker does not know a consumer group's isolation level, and assumes `read_committed`. */
+function* positionsOf(
+  groups: GroupCoordinator,
+  share: ClusterParts['share'],
+): Iterable<ReaderPosition | Pause> {
+  for (const { committed } of groups.coordinated()) {
+    for (const { topic, partition, entry } of committed) {
+      yield { topic, partition, offset: entry.offset, readCommitted: true }
+    }
+    yield undefined
+  }
+  yield* share.coordinatedPositions()
 }
 
 /** Offsets that are looked at before others have their turn. */

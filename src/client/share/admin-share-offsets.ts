@@ -16,9 +16,10 @@ export interface QueueProgress extends TopicPartition {
   readonly startOffset: number | null
   /** The records that are not finished: waiting or in flight. */
   readonly lag: number | null
-  /** Chronik's own figures: the records that members hold, and how many were redelivered and dead-lettered. */
+  /** Chronik's own figures: the records that members hold, and how many were redelivered, archived and dead-lettered. */
   readonly inFlight: number | null
   readonly redelivered: number | null
+  readonly archived: number | null
   readonly deadLettered: number | null
 }
 
@@ -49,6 +50,7 @@ export async function shareOffsetsAt(
           lag: known(one.lag),
           inFlight: known(one.inFlight),
           redelivered: known(one.redelivered),
+          archived: known(one.archived),
           deadLettered: known(one.deadLettered),
         }
       }),

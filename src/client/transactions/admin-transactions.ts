@@ -92,7 +92,9 @@ export async function transactionsOfNode(
   const ids = transactionStates.map(({ transactionalId }) => transactionalId)
   const found: TransactionDescription[] = []
   for (let at = 0; at < ids.length; at += IDS_PER_REQUEST) {
-    found.push(...(await describeAt(connection, nodeId, ids.slice(at, at + IDS_PER_REQUEST))))
+    found.push(
+      ...(await describeTransactionsAt(connection, nodeId, ids.slice(at, at + IDS_PER_REQUEST))),
+    )
   }
   return found.filter(({ state }) => states.length === 0 || states.includes(state))
 }
@@ -104,12 +106,15 @@ export function findTransaction(
 ): Promise<TransactionDescription | undefined> {
   const coordinator = new Coordinator(cluster, transactionalId, 'main', 'transaction')
   return coordinator.call({ timeoutMs: cluster.requestTimeoutMs }, async (connection) => {
-    const [found] = await describeAt(connection, coordinator.nodeId ?? -1, [transactionalId])
+    const [found] = await describeTransactionsAt(connection, coordinator.nodeId ?? -1, [
+      transactionalId,
+    ])
     return found
   })
 }
 
-async function describeAt(
+/** Asks one coordinator; ids that it does not know are left out. */
+export async function describeTransactionsAt(
   connection: BrokerConnection,
   coordinator: number,
   transactionalIds: readonly string[],

@@ -142,7 +142,7 @@ async function groups({ console, cluster }: ConsoleBench): Promise<void> {
     return all.map((group) => [group.id, group.members, `node ${group.coordinator}`])
   }
   const shown = async (): Promise<unknown> =>
-    (await console.rows('Consumer groups')).map((cells) => [cells[0], Number(cells[2]), cells[4]])
+    (await console.rows('Consumer groups')).map((cells) => [cells[0], Number(cells[3]), cells[5]])
   await console.same('groups', shown, listed)
   await consumer.disconnect()
   await console.api('/topics/read/records', 'POST', { value: 'unread' })

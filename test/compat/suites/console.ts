@@ -11,6 +11,7 @@ import { exactTests } from './console-exact.ts'
 import { failureTests } from './console-failures.ts'
 import { securityTests } from './console-security.ts'
 import { timingTests } from './console-timing.ts'
+import { transactionTests } from './console-transactions.ts'
 import { useTests } from './console-use.ts'
 import { viewTests } from './console-views.ts'
 import { writeSampleReport } from './console-report.ts'
@@ -35,7 +36,15 @@ export const consoleSuite: Suite = {
   needs: ['chromium'],
   async tests(context) {
     const bench = await prepare(context)
-    return [viewTests, useTests, exactTests, securityTests, timingTests, failureTests]
+    return [
+      viewTests,
+      useTests,
+      exactTests,
+      transactionTests,
+      securityTests,
+      timingTests,
+      failureTests,
+    ]
       .flatMap((tests) => tests(bench))
       .map((test) => withoutComplaints(test, bench.console))
   },

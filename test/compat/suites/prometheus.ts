@@ -4,10 +4,14 @@
 import kafkajs from 'kafkajs'
 import { mkdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
+import { parseAddresses } from '../../../src/base/given-values.ts'
 import { withClusterAt } from '../../../src/chaos/clients/addresses.ts'
 import { ClusterProcesses } from '../../../src/chaos/processes/nodes.ts'
 import { run, runOk, sleep, waitFor } from '../../../src/chaos/processes/process.ts'
 import { alterQuotas } from '../../../src/client/admin-quotas.ts'
+import { Cluster } from '../../../src/client/cluster.ts'
+import { ShareConsumer } from '../../../src/client/share/share-consumer.ts'
+import { TransactionalProducer } from '../../../src/client/transactions/transactional-producer.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { check, equal } from '../clients/host.ts'
 import { Prometheus } from '../prometheus.ts'
@@ -47,6 +51,7 @@ class Watched {
   readonly #producer: kafkajs.Producer
   readonly #consumer: kafkajs.Consumer
   #sending: Promise<void> | undefined
+  #working: Promise<void> | undefined
   #closing = false
 
   static async start(context: Context): Promise<Watched> {
@@ -89,6 +94,9 @@ class Watched {
     await this.#send() // creates the topic
     await this.#exceedQuota()
     this.#sending = this.#sendOn()
+    const working = Promise.withResolvers<void>()
+    this.#working = this.#workOn(working.resolve)
+    await Promise.race([working.promise, this.#working])
     await this.#consumer.connect()
     await this.#consumer.subscribe({ topic: TOPIC, fromBeginning: true })
     await this.#consumer.run({ autoCommitInterval: 500, eachMessage: () => Promise.resolve() })
@@ -126,6 +134,32 @@ class Watched {
     }
   }
 
+  /** A queue worker that writes each result in a transaction. `onWorked` is called after each commit. */
+  async #workOn(onWorked: () => void): Promise<void> {
+    const bootstrap = parseAddresses(this.cluster.bootstrap(), 'the nodes')
+    const client = new Cluster(nodeEnv(), { bootstrap })
+    const worker = new ShareConsumer(client, { groupId: 'workers', topics: [TOPIC] })
+    const producer = new TransactionalProducer(client, { transactionalId: 'worker' })
+    try {
+      await producer.init()
+      while (!this.#closing) {
+        const records = await worker.poll(500)
+        if (records.length === 0) continue
+        await producer.begin()
+        await producer.send({ topic: 'results', key: null, value: null })
+        await producer.commit()
+        await Promise.all(records.map((record) => worker.acknowledge(record, 'accept')))
+        onWorked()
+      }
+    } catch (error) {
+      // `close` stops the nodes under the worker.
+      if (!this.#closing) throw error
+    } finally {
+      worker.abort()
+      client.close()
+    }
+  }
+
   async #send(): Promise<void> {
     await this.#producer.send({ topic: TOPIC, messages: [{ value: 'x'.repeat(500) }] })
   }
@@ -133,7 +167,7 @@ class Watched {
   /** The load ends; the nodes stay. */
   async quiet(): Promise<void> {
     this.#closing = true
-    await this.#sending
+    await Promise.all([this.#sending, this.#working])
     await this.#consumer.disconnect()
     await this.#producer.disconnect()
   }

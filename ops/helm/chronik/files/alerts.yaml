@@ -226,6 +226,61 @@ groups:
             is now {{ $value | humanize }} records.
           runbook: docs/alerts.md#chronikconsumerlaggrowing
 
+      - alert: ChronikQueueLagGrowing
+        expr: >-
+          min_over_time(sum by (job, group, topic) (chronik_share_lag_records)[10m:1m])
+          > max_over_time(sum by (job, group, topic) (chronik_share_lag_records)[10m:1m] offset 15m) + 1000
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.group }}: the queue on {{ $labels.topic }} is growing"
+          description: >-
+            The lag of share group {{ $labels.group }} on {{ $labels.topic }} has been growing for half an hour, and is
+            now {{ $value | humanize }} records.
+          runbook: docs/alerts.md#chronikqueuelaggrowing
+
+      - alert: ChronikTransactionOpenTooLong
+        expr: max by (job, instance) (chronik_partitions_oldest_transaction_age_seconds) > 300
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: a transaction has been open for {{ $value | humanizeDuration }}"
+          description: >-
+            The transaction holds back the last stable offset of a partition that this node leads, so read_committed
+            consumers of that partition receive nothing newer.
+          runbook: docs/alerts.md#chroniktransactionopentoolong
+
+      # The totals are stored with the queue, so each is compared with its earlier value on whichever node reported it.
+      - alert: ChronikQueueDiscardsRecords
+        expr: >-
+          sum by (job, group, topic) (clamp_min(
+            max by (job, group, topic, partition) (chronik_share_archived_records_total - chronik_share_dead_lettered_records_total)
+            - max by (job, group, topic, partition) (
+              last_over_time(chronik_share_archived_records_total[1h] offset 15m)
+              - last_over_time(chronik_share_dead_lettered_records_total[1h] offset 15m)
+            ), 0)
+            or max by (job, group, topic, partition) (chronik_share_archived_records_total - chronik_share_dead_lettered_records_total)
+          ) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.group }}: records of {{ $labels.topic }} are archived without a dead letter"
+          description: >-
+            In the last 15 minutes, share group {{ $labels.group }} gave up on {{ $value | humanize }} records that were
+            rejected or ran out of delivery attempts. They are not delivered again, and no dead-letter topic has them.
+          runbook: docs/alerts.md#chronikqueuediscardsrecords
+
+      - alert: ChronikDeadLettersStuck
+        expr: max by (job, group, topic) (chronik_share_awaiting_dead_letter_records) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.group }}: dead letters of {{ $labels.topic }} are not being written"
+          description: >-
+            Records of share group {{ $labels.group }} have been waiting for their dead letters for 10 minutes. They keep
+            their record locks, so the partition eventually stops delivering.
+          runbook: docs/alerts.md#chronikdeadlettersstuck
+
       - alert: ChronikThrottling
         expr: sum by (job, instance, listener) (rate(chronik_throttled_seconds_total[5m])) > 0.2
         for: 10m

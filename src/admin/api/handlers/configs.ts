@@ -4,6 +4,7 @@ import { alterConfig, type ConfigResource } from '../../../client/admin-configs.
 import { throwIfError } from '../../../client/client-error.ts'
 import type { BrokerConnection } from '../../../client/connection.ts'
 import { allBrokerConfigs } from '../../../base/config/broker-configs.ts'
+import { groupConfigs } from '../../../base/config/group-configs.ts'
 import { ConfigSource, configTypeIds } from '../../../base/config/resolve.ts'
 import { topicConfigs } from '../../../base/config/topic-configs.ts'
 import type { ResponseOf } from '../../../protocol/message.ts'
@@ -24,6 +25,13 @@ export const configHandlers: Handlers<typeof configOperations> = {
   changeTopicConfigs: async ({ params: { name }, body }, here) => {
     await alterConfig(here.kafka.cluster, { type: 'topic', name }, changesOf(body))
     return ofTopic(here, name)
+  },
+
+  groupConfigs: ({ params: { id } }, here) => ofGroup(here, id),
+
+  changeGroupConfigs: async ({ params: { id }, body }, here) => {
+    await alterConfig(here.kafka.cluster, { type: 'group', name: id }, changesOf(body))
+    return ofGroup(here, id)
   },
 
   configs: ({ query: { node } }, here) => ofNode(here, node),
@@ -54,6 +62,10 @@ async function ofTopic({ kafka }: Here, name: string): Promise<Configs> {
   return describe(await kafka.cluster.anyConnection(), { type: 'topic', name })
 }
 
+async function ofGroup({ kafka }: Here, name: string): Promise<Configs> {
+  return describe(await kafka.cluster.anyConnection(), { type: 'group', name })
+}
+
 /** Only the node itself knows what it was started with. */
 async function ofNode(here: Here, node = here.admin.view().nodeId): Promise<Configs> {
   const connection = await here.kafka.cluster.connectionTo(addressOf(here, node))
@@ -74,15 +86,19 @@ function addressOf({ admin, kafka }: Here, node: number) {
   return address
 }
 
+const RESOURCES = {
+  topic: { resourceType: 2, table: topicConfigs },
+  broker: { resourceType: 4, table: allBrokerConfigs },
+  group: { resourceType: 32, table: groupConfigs },
+} as const
+
 async function describe(connection: BrokerConnection, resource: ConfigResource): Promise<Configs> {
   const { type, name } = resource
+  const { resourceType, table } = RESOURCES[type]
   const answer = await connection.request(describeConfigs, () => ({
-    resources: [
-      { resourceType: type === 'topic' ? 2 : 4, resourceName: name, configurationKeys: null },
-    ],
+    resources: [{ resourceType, resourceName: name, configurationKeys: null }],
     includeDocumentation: true,
   }))
-  const table = type === 'topic' ? topicConfigs : allBrokerConfigs
   const defaults = new Map(
     Object.entries(table).map(([key, { defaultText }]) => [key, defaultText]),
   )
@@ -113,6 +129,7 @@ function entryOf(config: Described, fallback: string | null): Entry {
 
 function sourceOf(source: number): Entry['source'] {
   if (source === ConfigSource.topic) return 'topic'
+  if (source === ConfigSource.group) return 'group'
   if (source === ConfigSource.dynamicBroker || source === ConfigSource.dynamicDefaultBroker) {
     return 'dynamic'
   }

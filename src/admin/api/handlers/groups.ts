@@ -1,4 +1,4 @@
-// Consumer groups as their coordinators tell of them, and setting their offsets.
+// Groups of every type as their coordinators describe them, and resetting their offsets.
 
 import { deleteGroup, describeGroup } from '../../../client/admin-groups.ts'
 import type { DescribedGroup } from '../../../client/group-descriptions.ts'
@@ -6,16 +6,18 @@ import { KafkaError } from '../../../client/client-error.ts'
 import { Coordinator } from '../../../client/coordinator.ts'
 import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../../client/group-offsets.ts'
 import { keyOf, type TopicPartition } from '../../../client/partition-offsets.ts'
+import { findShareOffsets, resetShareOffsets } from '../../../client/share/admin-share-offsets.ts'
 import { Turns } from '../../../env/turns.ts'
 import { AclOperation, AclResource, CLUSTER_NAME } from '../../../security/rights.ts'
 import { ApiError } from '../../errors.ts'
 import { notAllowed } from '../access.ts'
 import { exists, listGroupsOf, stateOf, summariesOf } from '../group-facts.ts'
+import { offsetRowsOf, queueTotals } from '../group-offsets.ts'
 import type { Handlers, Here } from '../here.ts'
+import { sumOfKnown } from '../lag.ts'
 import {
   allPartitions,
   checkPartitions,
-  endsOf,
   extentsOf,
   noLeader,
   offsetsAt,
@@ -24,10 +26,9 @@ import {
 } from '../leaders.ts'
 import type { AnswerOf, May, OperationInput } from '../operation.ts'
 import type { groupOperations } from '../operations/groups.ts'
-import { byCodeUnit } from '../../names.ts'
 import { pageOfNames } from '../pages.ts'
 import { timeOf } from '../times.ts'
-import { mayDescribeGroup } from '../visible.ts'
+import { mayDescribeGroup, mayDescribeTopic } from '../visible.ts'
 
 type Operations = typeof groupOperations
 type GroupDetail = AnswerOf<Operations['group']>
@@ -80,13 +81,17 @@ export const groupHandlers: Handlers<Operations> = {
         ? allPartitions(here, topic)
         : [...new Set(partitions)].map((partition) => ({ topic, partition }))
     const timeoutMs = cluster.requestTimeoutMs
-    const committed = await fetchCommitted(coordinator, id, wanted, timeoutMs)
-    const before = new Map(committed.map((one) => [keyOf(one), one.offset]))
+    const isShare = group?.type === 'share'
+    const current = isShare
+      ? (await findShareOffsets(cluster, id)).map((one) => ({ ...one, offset: one.startOffset }))
+      : await fetchCommitted(coordinator, id, wanted, timeoutMs)
+    const before = new Map(current.map((one) => [keyOf(one), one.offset]))
     const targets = await targetsOf(here, wanted, body.to)
     // Some at a time, so that the coordinator is not long at one request; to ask again does no harm.
     for (let at = 0; at < targets.length && !dryRun; at += COMMITTED_AT_ONCE) {
       const some = targets.slice(at, at + COMMITTED_AT_ONCE)
-      await commitOffsets(coordinator, id, some, NO_MEMBER, timeoutMs)
+      if (isShare) await resetShareOffsets(cluster, id, some)
+      else await commitOffsets(coordinator, id, some, NO_MEMBER, timeoutMs)
     }
     return {
       offsets: targets.map(({ offset, ...at }) => ({
@@ -154,77 +159,41 @@ async function describedOrNone(
 }
 
 async function detailOf(here: Here, id: string, may: May): Promise<GroupDetail> {
-  const { cluster } = here.kafka
-  const coordinator = new Coordinator(cluster, id)
+  const coordinator = new Coordinator(here.kafka.cluster, id)
   const group = await describedOrNone(here, id, coordinator)
   if (group === undefined) throw new ApiError('GROUP_ID_NOT_FOUND', `there is no group ${id}`)
-  const committed = await fetchCommitted(coordinator, id, null, cluster.requestTimeoutMs)
-  const rows = await rowsOf(here, group, committed)
-  const offsets = rows.filter(({ topic }) => may(AclOperation.describe, AclResource.topic, topic))
+  const visible = <T extends TopicPartition>(list: readonly T[]): T[] =>
+    list.filter(({ topic }) => mayDescribeTopic(may, topic))
+  const offsets = visible(await offsetRowsOf(here, group, coordinator))
+  const started = offsets.filter((one) => one.committed !== null && exists(here, one))
   return {
     id,
+    type: group.type,
     state: stateOf(group.state),
     protocol: group.protocol,
     members: group.members.length,
     coordinator: coordinator.nodeId ?? null,
-    lag: lagOf(offsets.filter((one) => one.committed !== null && exists(here, one))),
-    memberList: group.members.map(({ memberId, clientId, clientHost, assignment }) => ({
-      id: memberId,
-      clientId,
-      host: clientHost.replace(/^\//, ''),
-      partitions: assignment.filter(({ topic }) =>
-        may(AclOperation.describe, AclResource.topic, topic),
-      ),
-    })),
+    lag: sumOfKnown(started.map(({ lag }) => lag)),
+    queue: group.type === 'share' ? queueTotals(started) : null,
+    memberList: group.members.map((member) => {
+      const partitions = visible(member.assignment)
+      const target = visible(member.targetAssignment ?? partitions)
+      return {
+        id: member.memberId,
+        instanceId: member.groupInstanceId,
+        clientId: member.clientId,
+        host: member.clientHost.replace(/^\//, ''),
+        partitions,
+        targetPartitions: isSameSet(partitions, target) ? null : target,
+      }
+    }),
     offsets,
   }
 }
 
-type OffsetRow = GroupDetail['offsets'][number]
-type Place = Omit<OffsetRow, 'end' | 'lag'>
-
-/** In the order of topics and partitions. */
-async function rowsOf(
-  here: Here,
-  group: DescribedGroup,
-  committed: Awaited<ReturnType<typeof fetchCommitted>>,
-): Promise<OffsetRow[]> {
-  const turns = new Turns(here.timers)
-  const places = new Map<string, Place>()
-  for await (const { topic, partition, offset, metadata } of turns.each(committed)) {
-    const place = { topic, partition, committed: offset, metadata, member: null }
-    places.set(keyOf(place), place)
-  }
-  for (const { memberId, assignment } of group.members) {
-    for await (const { topic, partition } of turns.each(assignment)) {
-      const at = { topic, partition }
-      const known = places.get(keyOf(at)) ?? { ...at, committed: null, metadata: null }
-      places.set(keyOf(at), { ...known, member: memberId })
-    }
-  }
-  const ends = await endsOf(here, [...places.values()])
-  const byTopic = new Map<string, Record<number, OffsetRow>>()
-  for await (const place of turns.each(places.values())) {
-    const end = ends.get(keyOf(place)) ?? null
-    const known = place.committed !== null && end !== null
-    const lag = known ? Math.max(0, end - place.committed) : null
-    const rows = byTopic.get(place.topic) ?? {}
-    byTopic.set(place.topic, rows)
-    rows[place.partition] = { ...place, end, lag }
-  }
-  const topics = [...byTopic].toSorted(([a], [b]) => byCodeUnit(a, b))
-  // Numbers as keys come in their order, so that thousands of partitions need no sorting.
-  return topics.flatMap(([, rows]) => Object.values(rows))
-}
-
-/** Null where one is not known: a sum that lacks something would look like progress. */
-function lagOf(partitions: readonly OffsetRow[]): number | null {
-  let sum = 0
-  for (const { lag } of partitions) {
-    if (lag === null) return null
-    sum += lag
-  }
-  return sum
+function isSameSet(a: readonly TopicPartition[], b: readonly TopicPartition[]): boolean {
+  const keys = new Set(a.map(keyOf))
+  return a.length === b.length && b.every((one) => keys.has(keyOf(one)))
 }
 
 /** Undefined: all partitions. Throws ApiError. */

@@ -3,7 +3,8 @@
 import { keyOf, type TopicPartition } from '../../../client/partition-offsets.ts'
 import { Turns } from '../../../env/turns.ts'
 import { ApiError } from '../../errors.ts'
-import type { Handlers, Here } from '../here.ts'
+import { type Handlers, type Here, withScanSlot } from '../here.ts'
+import { widenedToHold } from '../latest-ranges.ts'
 import {
   allPartitions,
   checkPartitions,
@@ -29,9 +30,11 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
     const partitions = chosen(here, topic, { query, start })
     const filter = recordFilter(query)
     let matched = 0
-    const { ranges, result } = await inTurn(here, async () => {
+    const { ranges, result } = await withScanSlot(here, async () => {
       meter.beginFetch()
-      const ranges = await rangesOf(here, partitions, { query, start })
+      const found = await rangesOf(here, partitions, { query, start })
+      const ranges =
+        start.kind === 'latest' ? await widenedToHold(here, topic, found, start.count) : found
       const result = await scanRecords(here, {
         topic,
         partitions: ranges,
@@ -169,15 +172,4 @@ function beginOf(
     case 'latest':
       return Math.max(to - start.count, logStart)
   }
-}
-
-function inTurn<T>({ scans }: Here, scan: () => Promise<T>): Promise<T> {
-  return new Promise((resolve, reject) => {
-    scans.run(
-      () =>
-        void scan()
-          .then(resolve, reject)
-          .finally(() => scans.release()),
-    )
-  })
 }

@@ -1,4 +1,4 @@
-// Configs of topics and nodes, with what they mean.
+// Configs of topics, groups and nodes, with what they mean.
 
 import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/rights.ts'
@@ -15,8 +15,8 @@ const configEntry = named(
       z.nullable(z.string()),
     ),
     source: about(
-      'Where the value comes from: the default, the static config of the node, a dynamic change, or a topic override.',
-      z.enum(['default', 'static', 'dynamic', 'topic']),
+      'Where the value comes from: the default, the static config of the node, a dynamic change, or an override for the topic or group.',
+      z.enum(['default', 'static', 'dynamic', 'topic', 'group']),
     ),
     readOnly: about('Whether the config can be set only at startup.', z.boolean()),
     type: z.enum(['boolean', 'int', 'long', 'double', 'string', 'list']),
@@ -62,6 +62,29 @@ export const configOperations = {
     body: z.strictObject(changes),
     answer: configs,
     errors: ['UNKNOWN_TOPIC_OR_PARTITION', ...ERRORS],
+  },
+  groupConfigs: {
+    method: 'GET',
+    path: '/groups/{id}/configs',
+    quota: 'request',
+    needs: { named: { group: AclOperation.describeConfigs } },
+    subject: 'Configuration',
+    summary: 'Describes the effective configs of a group',
+    details:
+      'Configs belong to the group id, so the group need not exist. They have no effect on a classic group.',
+    answer: configs,
+  },
+  changeGroupConfigs: {
+    method: 'PATCH',
+    path: '/groups/{id}/configs',
+    quota: 'request',
+    audit: { action: 'config.alter', input: ['set', 'unset'] },
+    needs: { named: { group: AclOperation.alterConfigs } },
+    subject: 'Configuration',
+    summary: 'Changes configs of a group, all or none',
+    body: z.strictObject(changes),
+    answer: configs,
+    errors: ERRORS,
   },
   configs: {
     method: 'GET',

@@ -1,4 +1,4 @@
-// Consumer groups: their members, committed offsets and lag, and resetting offsets.
+// Groups of every type: their members, committed offsets and lag, and resetting offsets.
 
 import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/rights.ts'
@@ -7,17 +7,50 @@ import type { Operation } from '../operation.ts'
 
 const topicPartition = { topic: z.string(), partition: index() }
 
+export const GROUP_STATES = [
+  'Stable',
+  'PreparingRebalance',
+  'CompletingRebalance',
+  'Assigning',
+  'Reconciling',
+  'Empty',
+  'Dead',
+] as const
+
+const figure = (description: string) => about(description, z.nullable(whole()))
+
+const queueFigures = named(
+  'QueueFigures',
+  about(
+    'The records of a share group. A figure is null if a leader did not respond. Totals count from the last reset of the offsets.',
+    z.strictObject({
+      waiting: figure('Records that wait for a delivery, or for their dead letter to be written.'),
+      inFlight: figure('Records that consumers have locked.'),
+      redelivered: figure("The total of deliveries after a record's first."),
+      archived: figure(
+        'The total of records that were rejected or ran out of delivery attempts, with or without a dead letter.',
+      ),
+      deadLettered: figure('The total of archived records that have a dead letter.'),
+    }),
+  ),
+)
+
 const groupRow = {
   id: z.string(),
-  state: z.enum(['Stable', 'PreparingRebalance', 'CompletingRebalance', 'Empty', 'Dead']),
+  type: about(
+    'The group protocol: `classic`, `consumer` (KIP-848), or `share` for a queue (KIP-932).',
+    z.enum(['classic', 'consumer', 'share']),
+  ),
+  state: z.enum(GROUP_STATES),
   protocol: about(
-    'The partition assignment strategy; empty if the group has no members.',
+    'The partition assignment strategy; empty if a classic group has no members.',
     z.string(),
   ),
   members: whole(),
   coordinator: about('The node id of the group coordinator.', z.nullable(index())),
   lag: about(
-    'The sum of high watermark minus committed offset over all partitions; null if a partition leader did not respond.',
+    'The sum of high watermark minus committed offset over all partitions, without transaction markers and aborted records. ' +
+      'For a share group, the records that are waiting or in flight. Null if a partition leader did not respond.',
     z.nullable(whole()),
   ),
 }
@@ -26,12 +59,18 @@ const groupDetail = named(
   'GroupDetail',
   z.strictObject({
     ...groupRow,
+    queue: about('The totals of a share group; null for other types.', z.nullable(queueFigures)),
     memberList: z.array(
       z.strictObject({
         id: z.string(),
+        instanceId: about('The `group.instance.id` of a static member.', z.nullable(z.string())),
         clientId: z.string(),
         host: z.string(),
         partitions: z.array(z.strictObject(topicPartition)),
+        targetPartitions: about(
+          'The assignment that a member of a `consumer` group is moving to; null unless it differs from `partitions`.',
+          z.nullable(z.array(z.strictObject(topicPartition))),
+        ),
       }),
     ),
     offsets: about(
@@ -39,14 +78,21 @@ const groupDetail = named(
       z.array(
         z.strictObject({
           ...topicPartition,
-          committed: about('The committed offset; null if there is none.', z.nullable(whole())),
+          committed: about(
+            'The committed offset, or the start offset of a share group; null if there is none.',
+            z.nullable(whole()),
+          ),
           end: about(
             'The high watermark; null if the leader did not respond.',
             z.nullable(whole()),
           ),
           lag: z.nullable(whole()),
           metadata: z.nullable(z.string()),
-          member: about('The member that the partition is assigned to.', z.nullable(z.string())),
+          member: about(
+            'The member that the partition is assigned to; null in a share group, whose members share partitions.',
+            z.nullable(z.string()),
+          ),
+          queue: about('Null unless this is a share group.', z.nullable(queueFigures)),
         }),
       ),
     ),
@@ -68,7 +114,7 @@ export const groupOperations = {
       },
     },
     subject: 'Consumer groups',
-    summary: 'Lists consumer groups, sorted by id',
+    summary: 'Lists consumer groups and share groups, sorted by id',
     query: z.strictObject({
       search: about(
         'Only groups whose id contains this text; case-insensitive.',
@@ -131,6 +177,9 @@ export const groupOperations = {
     needs: { named: { group: AclOperation.read }, each: { topic: [AclOperation.read] } },
     subject: 'Consumer groups',
     summary: 'Resets the offsets of a group that has no members, in one topic',
+    details:
+      'For a share group this sets the start offsets, and discards the acknowledgements, delivery counts and totals of those ' +
+      'partitions. A group that does not exist is created as a classic group.',
     body: z.strictObject({
       topic: text(),
       to: about(

@@ -81,7 +81,7 @@ export const recordOperations = {
         z.optional(offsets()),
       ),
       latest: about(
-        'How many of the newest records to return. With a filter and `latest=N`, only the last N offsets of each partition ' +
+        'How many of the newest records to return. With a filter and `latest=N`, only about the last N records of each partition ' +
           'are searched for matching records.',
         z.optional(whole(1, RECORDS_MAX)),
       ),

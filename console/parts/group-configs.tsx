@@ -1,0 +1,31 @@
+// The configs of a consumer group or share group, without those that apply only to the other type.
+
+import type { ConfigChange } from '../api/types.ts'
+import { useApp } from '../live/app.ts'
+import { useAnswer } from '../live/use-answer.ts'
+import { ConfigTable } from './config-table.tsx'
+import { Panel } from './page.tsx'
+import { Loaded } from './state.tsx'
+
+export function GroupConfigs(props: { readonly id: string; readonly type: 'consumer' | 'share' }) {
+  const { id, type } = props
+  const { api, done } = useApp()
+  const configs = useAnswer(`configs of group ${id}`, (asked, signal) =>
+    asked.get('/groups/{id}/configs', { id }, signal),
+  )
+  const change = async (changes: ConfigChange): Promise<void> => {
+    await api.send('PATCH', '/groups/{id}/configs', { id, ...changes })
+    done.say('Changed the group config.')
+    configs.again()
+  }
+  const applies = (name: string): boolean => name.startsWith('consumer.') === (type === 'consumer')
+  return (
+    <Panel title="Configuration">
+      <Loaded answer={configs}>
+        {(data) => (
+          <ConfigTable configs={data.configs.filter(({ name }) => applies(name))} change={change} />
+        )}
+      </Loaded>
+    </Panel>
+  )
+}

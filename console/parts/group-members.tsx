@@ -1,0 +1,49 @@
+// The members of a group with their assignments, and the target assignment of those that are still moving to it.
+
+import type { GroupMember } from '../api/types.ts'
+import { assignmentText } from '../words/assignment.ts'
+import { Name } from './name.tsx'
+import { Panel } from './page.tsx'
+import { type Column, SortedTable } from './sorting.tsx'
+
+const columns: readonly Column<GroupMember>[] = [
+  {
+    title: 'Client ID',
+    value: ({ clientId }) => clientId,
+    show: ({ clientId, instanceId }) => (
+      <>
+        <Name text={clientId} />{' '}
+        {instanceId !== null && (
+          <span class="badge">
+            static: <Name text={instanceId} />
+          </span>
+        )}
+      </>
+    ),
+  },
+  { title: 'Member ID', value: ({ id }) => id, show: ({ id }) => <Name text={id} />, minor: true },
+  { title: 'Host', value: ({ host }) => host },
+  { title: 'Partitions', value: ({ partitions }) => partitions.length, number: true },
+  {
+    title: 'Assignment',
+    value: ({ partitions: [first] }) => (first ? `${first.topic} ${first.partition}` : null),
+    show: ({ partitions, targetPartitions }) => (
+      <>
+        <bdi>{assignmentText(partitions)}</bdi>
+        {targetPartitions !== null && (
+          <div class="mark warn wrap">
+            target: <bdi>{assignmentText(targetPartitions)}</bdi>
+          </div>
+        )}
+      </>
+    ),
+  },
+]
+
+export function GroupMembers({ members }: { readonly members: readonly GroupMember[] }) {
+  return (
+    <Panel title="Members">
+      <SortedTable label="Members" columns={columns} rows={members} keyOf={({ id }) => id} />
+    </Panel>
+  )
+}

@@ -1,0 +1,49 @@
+// The records of a share group: its totals, and the same figures for each partition.
+
+import type { GroupOffset, QueueFigures } from '../api/types.ts'
+import { count, many } from '../words/format.ts'
+import type { Column } from './sorting.tsx'
+import { Caveat } from './state.tsx'
+
+const FIGURES = [
+  ['waiting', 'Waiting', 'for a consumer'],
+  ['inFlight', 'In flight', 'locked by consumers'],
+  ['redelivered', 'Redelivered', 'since the last reset'],
+  ['archived', 'Archived', 'rejected, or out of attempts'],
+  ['deadLettered', 'Dead-lettered', 'of the archived messages'],
+] as const
+
+export function QueueTotals({ queue }: { readonly queue: QueueFigures }) {
+  const { archived, deadLettered } = queue
+  const dropped = archived === null || deadLettered === null ? 0 : archived - deadLettered
+  return (
+    <>
+      <dl class="totals" aria-label="Queue">
+        {FIGURES.map(([name, title, note]) => (
+          <div key={name}>
+            <dt>{title}</dt>
+            <dd>
+              <strong>{count(queue[name])}</strong>
+              <small>{note}</small>
+            </dd>
+          </div>
+        ))}
+      </dl>
+      {dropped > 0 && (
+        <Caveat>
+          {many(dropped, 'message was', 'messages were')} archived without a dead letter. Failed
+          messages go to a dead-letter topic only while{' '}
+          <code>errors.deadletterqueue.topic.name</code> is set.
+        </Caveat>
+      )}
+    </>
+  )
+}
+
+export const queueColumns: readonly Column<GroupOffset>[] = FIGURES.map(([name, title], i) => ({
+  title,
+  value: ({ queue }) => queue?.[name] ?? null,
+  show: ({ queue }) => count(queue?.[name]),
+  number: true,
+  minor: i >= 2,
+}))

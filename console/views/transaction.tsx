@@ -1,0 +1,113 @@
+// One transactional id: the state of its transaction, and the partitions that the transaction holds back.
+
+import { useState } from 'preact/hooks'
+import type { TransactionDetail, TransactionRow } from '../api/types.ts'
+import { href } from '../live/route.ts'
+import { useAnswer } from '../live/use-answer.ts'
+import { AbortTransaction } from '../parts/abort-transaction.tsx'
+import { Name } from '../parts/name.tsx'
+import { Page, Panel } from '../parts/page.tsx'
+import { type Column, SortedTable } from '../parts/sorting.tsx'
+import { Empty, Loaded } from '../parts/state.tsx'
+import { TransactionState } from '../parts/transaction-cells.tsx'
+import { count, duration, UNKNOWN } from '../words/format.ts'
+
+const AGAIN_MS = 2000
+
+export function Transaction({ id }: { readonly id: string }) {
+  const answer = useAnswer(
+    `transaction ${id}`,
+    (api, signal) => api.get('/transactions/{transactionalId}', { transactionalId: id }, signal),
+    AGAIN_MS,
+  )
+  const [aborting, setAborting] = useState<TransactionRow | undefined>(undefined)
+  const isOngoing = answer.data?.state === 'Ongoing'
+  return (
+    <Page
+      title={id}
+      above={{ name: 'Transactions', href: href(['transactions']) }}
+      actions={
+        <button
+          type="button"
+          class="danger"
+          disabled={!isOngoing}
+          title={isOngoing ? undefined : 'Only an ongoing transaction can be aborted'}
+          onClick={() => setAborting(answer.data)}
+        >
+          Abort
+        </button>
+      }
+    >
+      <Loaded answer={answer}>{(detail) => <About transaction={detail} />}</Loaded>
+      {aborting && (
+        <AbortTransaction
+          transaction={aborting}
+          onDone={answer.again}
+          onClose={() => setAborting(undefined)}
+        />
+      )}
+    </Page>
+  )
+}
+
+function About({ transaction }: { readonly transaction: TransactionDetail }) {
+  const { state, producerId, producerEpoch, coordinator, partitionsDetail } = transaction
+  return (
+    <>
+      <p class="lead">
+        <TransactionState state={state} />: {summary(transaction)} Producer {producerId}, epoch{' '}
+        {producerEpoch}; the coordinator is node {coordinator}.
+      </p>
+      <Panel title="Partitions">
+        {partitionsDetail.length === 0 ? (
+          <Empty title="No partition is waiting for this transaction" />
+        ) : (
+          <SortedTable
+            label="Partitions"
+            columns={columns}
+            rows={partitionsDetail}
+            keyOf={({ topic, partition }) => `${topic}/${partition}`}
+          />
+        )}
+      </Panel>
+    </>
+  )
+}
+
+function summary({ state, openMs, timeoutMs }: TransactionDetail): string {
+  if (openMs === null) return 'no transaction is open.'
+  if (state === 'Ongoing')
+    return `open for ${duration(openMs)}, with a timeout of ${duration(timeoutMs)}.`
+  const outcome = state === 'PrepareCommit' ? 'committed' : 'aborted'
+  return `${outcome}, and the partitions below still need their marker.`
+}
+
+const columns: readonly Column<TransactionDetail['partitionsDetail'][number]>[] = [
+  {
+    title: 'Topic',
+    value: ({ topic, partition }) => `${topic} ${partition}`,
+    show: ({ topic }) => (
+      <a href={href(['topics', topic])}>
+        <Name text={topic} />
+      </a>
+    ),
+  },
+  { title: 'Partition', value: ({ partition }) => partition, number: true },
+  {
+    title: 'Last stable offset',
+    value: (p) => p.lastStableOffset,
+    show: (p) => count(p.lastStableOffset),
+    number: true,
+  },
+  {
+    title: 'High watermark',
+    value: (p) => p.highWatermark,
+    show: (p) => count(p.highWatermark),
+    number: true,
+    minor: true,
+  },
+  {
+    title: 'Holds it back',
+    value: ({ holdsBack }) => (holdsBack === null ? UNKNOWN : holdsBack ? 'yes' : 'no'),
+  },
+]

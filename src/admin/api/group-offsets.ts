@@ -1,0 +1,93 @@
+// The position of one group in each of its partitions: committed offsets, or for a share group its start offsets and delivery figures.
+
+import type { Coordinator } from '../../client/coordinator.ts'
+import type { DescribedGroup } from '../../client/group-descriptions.ts'
+import { fetchCommitted } from '../../client/group-offsets.ts'
+import { keyOf } from '../../client/partition-offsets.ts'
+import { findShareOffsets } from '../../client/share/admin-share-offsets.ts'
+import { Turns } from '../../env/turns.ts'
+import { byCodeUnit } from '../names.ts'
+import type { Here } from './here.ts'
+import { lagsOf, sumOfKnown } from './lag.ts'
+import { endsOf } from './leaders.ts'
+import type { AnswerOf } from './operation.ts'
+import type { groupOperations } from './operations/groups.ts'
+
+export type OffsetRow = AnswerOf<(typeof groupOperations)['group']>['offsets'][number]
+type QueueFigures = NonNullable<OffsetRow['queue']>
+type Place = Omit<OffsetRow, 'end' | 'lag' | 'queue'>
+
+/** Sorted by topic and partition. */
+export async function offsetRowsOf(
+  here: Here,
+  group: DescribedGroup,
+  coordinator: Coordinator,
+): Promise<OffsetRow[]> {
+  const rows = await (group.type === 'share'
+    ? shareRows(here, group)
+    : consumerRows(here, group, coordinator))
+  const byTopic = new Map<string, Record<number, OffsetRow>>()
+  for await (const row of new Turns(here.timers).each(rows)) {
+    const ofTopic = byTopic.get(row.topic) ?? {}
+    byTopic.set(row.topic, ofTopic)
+    ofTopic[row.partition] = row
+  }
+  const topics = [...byTopic].toSorted(([a], [b]) => byCodeUnit(a, b))
+  // Integer keys are iterated in order, so thousands of partitions need no sorting.
+  return topics.flatMap(([, ofTopic]) => Object.values(ofTopic))
+}
+
+async function consumerRows(
+  here: Here,
+  { groupId, members }: DescribedGroup,
+  coordinator: Coordinator,
+): Promise<OffsetRow[]> {
+  const turns = new Turns(here.timers)
+  const timeoutMs = here.kafka.cluster.requestTimeoutMs
+  const committed = await fetchCommitted(coordinator, groupId, null, timeoutMs)
+  const places = new Map<string, Place>()
+  for await (const { topic, partition, offset, metadata } of turns.each(committed)) {
+    const place = { topic, partition, committed: offset, metadata, member: null }
+    places.set(keyOf(place), place)
+  }
+  for (const { memberId, assignment } of members) {
+    for await (const { topic, partition } of turns.each(assignment)) {
+      const at = { topic, partition }
+      const known = places.get(keyOf(at)) ?? { ...at, committed: null, metadata: null }
+      places.set(keyOf(at), { ...known, member: memberId })
+    }
+  }
+  const lags = await lagsOf(here, places.values())
+  return Array.from(places.values(), (place) => ({
+    ...place,
+    end: lags.endOf(place),
+    lag: lags.lagOf(place),
+    queue: null,
+  }))
+}
+
+async function shareRows(here: Here, { groupId }: DescribedGroup): Promise<OffsetRow[]> {
+  const progress = await findShareOffsets(here.kafka.cluster, groupId)
+  const ends = await endsOf(here, progress)
+  return progress.map(({ topic, partition, startOffset, lag, ...figures }) => ({
+    ...{ topic, partition, committed: startOffset, metadata: null, member: null, lag },
+    end: ends.get(keyOf({ topic, partition })) ?? null,
+    queue: {
+      waiting:
+        lag === null || figures.inFlight === null ? null : Math.max(0, lag - figures.inFlight),
+      ...figures,
+    },
+  }))
+}
+
+export function queueTotals(rows: readonly OffsetRow[]): QueueFigures {
+  const total = (name: keyof QueueFigures): number | null =>
+    sumOfKnown(rows.map(({ queue }) => queue?.[name] ?? null))
+  return {
+    waiting: total('waiting'),
+    inFlight: total('inFlight'),
+    redelivered: total('redelivered'),
+    archived: total('archived'),
+    deadLettered: total('deadLettered'),
+  }
+}

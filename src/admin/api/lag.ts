@@ -1,0 +1,64 @@
+// The lag of committed offsets, without transaction markers and aborted records, as partition leaders count it.
+
+import { keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
+import { Turns } from '../../env/turns.ts'
+import type { Here } from './here.ts'
+import { endsAhead } from './leaders.ts'
+
+export interface GroupPosition extends TopicPartition {
+  /** Null: only the end is wanted. */
+  readonly committed: number | null
+}
+
+/** Each returns null where the partition's leader did not respond. */
+export interface Lags {
+  endOf(at: TopicPartition): number | null
+  lagOf(at: GroupPosition): number | null
+}
+
+/**
+ * A ListOffsets request names a partition once, so each distinct offset takes a request. Those nearest to the end are asked for. A
+ * group further back is spared what the next one ahead of it skips, which is a lower bound.
+ */
+const OFFSETS_PER_PARTITION_MAX = 8
+
+export async function lagsOf(here: Here, positions: Iterable<GroupPosition>): Promise<Lags> {
+  const nearest = new Map<string, { at: TopicPartition; offsets: readonly number[] }>()
+  for await (const { topic, partition, committed } of new Turns(here.timers).each(positions)) {
+    const at = { topic, partition }
+    const offsets = [...new Set(nearest.get(keyOf(at))?.offsets).add(committed ?? -1)]
+      .toSorted((a, b) => b - a)
+      .slice(0, OFFSETS_PER_PARTITION_MAX)
+    nearest.set(keyOf(at), { at, offsets })
+  }
+  const partitions = [...nearest.values()]
+  const rounds = await Promise.all(
+    Array.from({ length: OFFSETS_PER_PARTITION_MAX }, (_, rank) => {
+      const asked = partitions.filter(({ offsets }) => rank < offsets.length)
+      return endsAhead(
+        here,
+        asked.map(({ at, offsets }) => ({ ...at, lagFrom: offsets[rank]! })),
+      )
+    }),
+  )
+  return {
+    endOf: (at) => rounds[0]?.get(keyOf(at))?.end ?? null,
+    lagOf: ({ committed, ...at }) => {
+      if (committed === null) return null
+      const key = keyOf(at)
+      const rank = nearest.get(key)?.offsets.findLastIndex((offset) => offset >= committed) ?? -1
+      const found = rounds[rank]?.get(key)
+      return found === undefined ? null : Math.max(0, found.end - committed - found.skipped)
+    },
+  }
+}
+
+/** Null if one of them is: a partial sum would look like progress. */
+export function sumOfKnown(values: Iterable<number | null>): number | null {
+  let sum = 0
+  for (const value of values) {
+    if (value === null) return null
+    sum += value
+  }
+  return sum
+}

@@ -1,0 +1,44 @@
+// Where the newest records of partitions begin. Markers and aborted records take offsets too, so N records may need more than N offsets.
+
+import { keyOf } from '../../client/partition-offsets.ts'
+import type { Here } from './here.ts'
+import { endsAhead } from './leaders.ts'
+import type { ReadRange } from './record-pages.ts'
+
+const ROUNDS = 3
+/** Of one partition. Records further back are reached with the `older` cursor. */
+const OFFSETS_MAX = 10_000
+/** How much a range grows that holds no record at all. */
+const EMPTY_GROWTH = 8
+
+/** The ranges, extended backwards until each holds about `count` committed records. */
+export async function widenedToHold(
+  here: Here,
+  topic: string,
+  ranges: readonly ReadRange[],
+  count: number,
+): Promise<ReadRange[]> {
+  const widened = new Map(ranges.map((range) => [range.partition, range]))
+  const skippedFrom = async (some: readonly ReadRange[], edge: 'from' | 'to') => {
+    const asked = some.map((one) => ({ topic, partition: one.partition, lagFrom: one[edge] }))
+    const ends = await endsAhead(here, asked)
+    return ({ partition }: ReadRange): number => ends.get(keyOf({ topic, partition }))?.skipped ?? 0
+  }
+  let short = ranges
+  for (let round = 0; round < ROUNDS && short.length > 0; round++) {
+    short = short.filter(({ from, to, logStart }) => from > logStart && to - from < OFFSETS_MAX)
+    const fromStart = await skippedFrom(short, 'from')
+    short = short.filter((range) => fromStart(range) > 0)
+    const fromEnd = await skippedFrom(short, 'to')
+    short = short.flatMap((range) => {
+      const span = range.to - range.from
+      const records = span - fromStart(range) + fromEnd(range)
+      if (records >= count) return []
+      const wanted = Math.ceil(span * (records > 0 ? count / records : EMPTY_GROWTH))
+      const from = Math.max(range.logStart, range.to - Math.min(wanted, OFFSETS_MAX))
+      widened.set(range.partition, { ...range, from })
+      return [{ ...range, from }]
+    })
+  }
+  return [...widened.values()]
+}

@@ -1,0 +1,151 @@
+// Transactions: listing, describing and aborting them, and finding those that hold back a topic.
+
+import * as z from 'zod/mini'
+import { AclOperation } from '../../../security/rights.ts'
+import { about, index, named, next, page, whole } from '../fields.ts'
+import type { Operation } from '../operation.ts'
+
+/** The partitions for which one request looks up the producer that holds them back. */
+export const HOLDERS_MAX = 100
+
+const transactionFields = {
+  transactionalId: z.string(),
+  state: about(
+    "Kafka's name of the state: `Empty`, `Ongoing`, `PrepareCommit`, `PrepareAbort`, `CompleteCommit` or `CompleteAbort`.",
+    z.string(),
+  ),
+  coordinator: about('The node id of the transaction coordinator.', index()),
+  producerId: whole(),
+  producerEpoch: whole(),
+  timeoutMs: about("The producer's `transaction.timeout.ms`.", whole()),
+  startTimeMs: about(
+    'When the current or last transaction began, in milliseconds since 1970; null if there was none.',
+    z.nullable(whole()),
+  ),
+  openMs: about('How long the transaction has been open; null if none is.', z.nullable(whole())),
+  partitions: about(
+    'The number of partitions in the transaction that still need a marker, in the topics that the caller may describe.',
+    whole(),
+  ),
+}
+
+const transactionRow = named('TransactionRow', z.strictObject(transactionFields))
+
+const UNKNOWN = ['TRANSACTIONAL_ID_NOT_FOUND'] as const
+const { alter, describe } = AclOperation
+
+export const transactionOperations = {
+  transactions: {
+    method: 'GET',
+    path: '/transactions',
+    quota: 'request',
+    needs: { each: { transactionalId: [describe], topic: [describe] } },
+    subject: 'Transactions',
+    summary: 'Lists open transactions, sorted by transactional id',
+    query: z.strictObject({
+      all: about(
+        'Also list the transactional ids that have no open transaction.',
+        z._default(z.boolean(), false),
+      ),
+      olderThanMs: about(
+        'Only transactions that began more than this many milliseconds ago.',
+        z.optional(whole()),
+      ),
+      search: about(
+        'Only transactional ids that contain this text; case-insensitive.',
+        z.optional(z.string().check(z.maxLength(249))),
+      ),
+      ...page(100, 1000),
+    }),
+    answer: z.strictObject({
+      transactions: z.array(transactionRow),
+      next: next(),
+      total: about('The number of transactional ids on all pages.', whole()),
+      complete: about(
+        'False if a coordinator is unavailable or moving, so that its transactions are missing.',
+        z.boolean(),
+      ),
+    }),
+  },
+  transaction: {
+    method: 'GET',
+    path: '/transactions/{transactionalId}',
+    quota: 'request',
+    needs: { named: { transactionalId: describe }, each: { topic: [describe] } },
+    subject: 'Transactions',
+    summary: 'Describes a transactional id, and the partitions of its transaction',
+    answer: named(
+      'TransactionDetail',
+      z.strictObject({
+        ...transactionFields,
+        partitionsDetail: z.array(
+          z.strictObject({
+            topic: z.string(),
+            partition: index(),
+            lastStableOffset: about('Null if the leader did not respond.', z.nullable(whole())),
+            highWatermark: about('Null if the leader did not respond.', z.nullable(whole())),
+            holdsBack: about(
+              'Whether this transaction holds back the last stable offset. Null if the leader did not respond, or if the ' +
+                `partition is not among the ${HOLDERS_MAX} that are held back most.`,
+              z.nullable(z.boolean()),
+            ),
+          }),
+        ),
+      }),
+    ),
+    errors: UNKNOWN,
+  },
+  abortTransaction: {
+    method: 'POST',
+    path: '/transactions/{transactionalId}/abort',
+    quota: 'request',
+    audit: { action: 'transaction.abort', input: ['startTimeMs'] },
+    needs: { named: { transactionalId: describe }, each: { cluster: [alter] } },
+    subject: 'Transactions',
+    summary: 'Aborts an open transaction in all its partitions, and fences its producer',
+    details:
+      'The abort is durable when the response arrives, and the markers follow. A transaction whose commit is decided cannot be ' +
+      'aborted. The caller needs Describe on the transactional id and Alter on the cluster.',
+    body: z.strictObject({
+      startTimeMs: about(
+        'The `startTimeMs` of the transaction to abort. If the producer has begun another transaction since, the request is ' +
+          'refused. By default, whichever transaction is open is aborted.',
+        z.optional(whole()),
+      ),
+    }),
+    status: 204,
+    errors: [...UNKNOWN, 'INVALID_TXN_STATE'],
+  },
+  topicTransactions: {
+    method: 'GET',
+    path: '/topics/{name}/transactions',
+    quota: 'request',
+    needs: { named: { topic: describe }, each: { transactionalId: [describe] } },
+    subject: 'Transactions',
+    summary: 'Lists the partitions of a topic whose last stable offset a transaction holds back',
+    answer: z.strictObject({
+      partitions: about(
+        `At most ${HOLDERS_MAX}: those with the most offsets held back, sorted by partition.`,
+        z.array(
+          z.strictObject({
+            partition: index(),
+            lastStableOffset: whole(),
+            highWatermark: whole(),
+            openMs: about(
+              'How long the transaction has been open; null if no coordinator reported it, because its coordinator is ' +
+                'unavailable or the transaction is orphaned.',
+              z.nullable(whole()),
+            ),
+            transaction: about(
+              'Null if no coordinator reported it, or if the caller may not describe its transactional id.',
+              z.nullable(transactionRow),
+            ),
+          }),
+        ),
+      ),
+      total: about('The number of partitions that are held back.', whole()),
+      complete: about('False if a partition leader or a coordinator did not respond.', z.boolean()),
+    }),
+    errors: ['UNKNOWN_TOPIC_OR_PARTITION'],
+  },
+} as const satisfies Readonly<Record<string, Operation>>

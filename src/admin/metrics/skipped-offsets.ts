@@ -1,0 +1,168 @@
+// How many offsets ahead of a group are markers or aborted records, which the lag metrics leave out. A local replica counts them;
+// for other partitions the leader is asked. Every count is a lower bound, so lag is never understated.
+
+import type { NodeId } from '../../base/brand.ts'
+import { Level } from '../../base/format-level.ts'
+import type { Pause } from '../../base/metrics/registry.ts'
+import { CallError, type Calls } from '../../cluster/calls.ts'
+import { CallMethod } from '../../cluster/methods.ts'
+import { levelOf, logIdOf } from '../../controller/metadata-image.ts'
+import type { MetadataView } from '../../controller/metadata-view.ts'
+import type { Timers } from '../../env/env.ts'
+import { Measured } from '../../env/measured.ts'
+import { Turns } from '../../env/turns.ts'
+import type { Partition } from '../../partition/partition.ts'
+import { countSkipped, skippedTail } from '../../partition/transactions/skipped.ts'
+import type { RaftLogHost } from '../../replicated/raft-log-host.ts'
+
+export interface ReaderPosition {
+  readonly topic: string
+  readonly partition: number
+  readonly offset: number
+  readonly readCommitted: boolean
+}
+
+export interface SkippedOffsetsOptions {
+  readonly timers: Timers
+  readonly calls: Calls
+  readonly host: Pick<RaftLogHost, 'leaderOf'>
+  readonly controller: Pick<MetadataView, 'image'>
+  readonly partitions: { getById(topicId: string, index: number): Partition | undefined }
+  readonly positions: () => Iterable<ReaderPosition | Pause>
+}
+
+/** The RPC's request is a JSON array of these. */
+interface Query {
+  readonly topicId: string
+  readonly partition: number
+  readonly readCommitted: boolean
+  readonly offsets: readonly number[]
+}
+
+/** The RPC's response is a JSON array with one for each query; null where the partition has had no transaction, or is not here. */
+interface Counts {
+  /** As `skippedTail`; it also serves offsets that were committed after the count. */
+  readonly tail: readonly [from: number, to: number]
+  /** By the reader's offset. */
+  readonly skipped: Readonly<Record<number, number>>
+}
+
+const RESPONSE_MS_MAX = 1_000
+const QUERIES_PER_CALL = 1_000
+/** Counts that may read the log, per scrape and node. Further readers are spared only the tail. */
+const READS_MAX = 200
+/** In steps of `Turns`. */
+const STEPS_PER_POSITION = 0.1
+
+export class SkippedOffsets {
+  readonly #options: SkippedOffsetsOptions
+  readonly #counts: Measured<ReadonlyMap<string, Counts>>
+
+  constructor(options: SkippedOffsetsOptions) {
+    this.#options = options
+    this.#counts = new Measured(options.timers, () => this.#measure())
+    options.calls.handle(CallMethod.SKIPPED_OFFSETS, async (_from, body) =>
+      encode(await this.#count(decode(body) as readonly Query[])),
+    )
+  }
+
+  refresh(): Promise<void> {
+    return this.#counts.refresh()
+  }
+
+  of({ topic, partition, offset, readCommitted }: ReaderPosition): number {
+    const topicId = this.#options.controller.image.topics.get(topic)?.id
+    if (topicId === undefined) return 0
+    const counts = this.#counts.value?.get(keyOf({ topicId, partition, readCommitted }))
+    if (counts === undefined) return 0
+    const [from, to] = counts.tail
+    return Math.max(counts.skipped[offset] ?? 0, to - Math.max(from, offset))
+  }
+
+  async #measure(): Promise<ReadonlyMap<string, Counts>> {
+    const found = new Map<string, Counts>()
+    if (levelOf(this.#options.controller.image) < Level.TRANSACTIONS) return found
+    const known = this.#counts.value
+    const asked = Array.from(await this.#queriesByNode(), async ([node, queries]) => {
+      const results = await (node === 'local' ? this.#count(queries) : this.#ask(node, queries))
+      for (const [i, query] of queries.entries()) {
+        // Without a response the previous counts stay, as the high watermarks do.
+        const counts = i < results.length ? results[i] : known?.get(keyOf(query))
+        if (counts) found.set(keyOf(query), counts)
+      }
+    })
+    await Promise.all(asked)
+    return found
+  }
+
+  /** Undefined stands for the partitions without a leader. */
+  async #queriesByNode(): Promise<ReadonlyMap<NodeId | 'local' | undefined, readonly Query[]>> {
+    const { timers, host, controller, partitions, positions } = this.#options
+    const turns = new Turns(timers)
+    const queries = new Map<string, Query & { readonly offsets: number[] }>()
+    const byNode = new Map<NodeId | 'local' | undefined, Query[]>()
+    for (const position of positions()) {
+      await turns.take(STEPS_PER_POSITION)
+      const topic = position && controller.image.topics.get(position.topic)
+      if (position === undefined || topic === undefined) continue
+      const { partition, readCommitted, offset } = position
+      const local = partitions.getById(topic.id, partition)
+      if (local?.producers.state.ledger.isUnused === true) continue
+      const fresh = { topicId: topic.id, partition, readCommitted, offsets: [] }
+      const query = queries.get(keyOf(fresh)) ?? fresh
+      query.offsets.push(offset)
+      if (query !== fresh) continue
+      queries.set(keyOf(query), query)
+      const node = local === undefined ? host.leaderOf(logIdOf(topic, partition))?.nodeId : 'local'
+      if (!byNode.has(node)) byNode.set(node, [])
+      byNode.get(node)?.push(query)
+    }
+    return byNode
+  }
+
+  /** Ends early where the node stops responding. */
+  async #ask(node: NodeId | undefined, queries: readonly Query[]): Promise<(Counts | null)[]> {
+    const results: (Counts | null)[] = []
+    if (node === undefined) return results
+    try {
+      for (let at = 0; at < queries.length; at += QUERIES_PER_CALL) {
+        const body = encode(queries.slice(at, at + QUERIES_PER_CALL))
+        const method = CallMethod.SKIPPED_OFFSETS
+        const response = await this.#options.calls.call(node, method, body, RESPONSE_MS_MAX)
+        results.push(...(decode(response) as readonly (Counts | null)[]))
+      }
+    } catch (error) {
+      if (!(error instanceof CallError)) throw error
+    }
+    return results
+  }
+
+  async #count(queries: readonly Query[]): Promise<(Counts | null)[]> {
+    const results: (Counts | null)[] = []
+    let readsLeft = READS_MAX
+    for await (const query of new Turns(this.#options.timers).each(queries)) {
+      const partition = this.#options.partitions.getById(query.topicId, query.partition)
+      if (partition === undefined || partition.producers.state.ledger.isUnused) {
+        results.push(null)
+        continue
+      }
+      const { readCommitted } = query
+      const tail: Counts['tail'] = readCommitted ? skippedTail(partition) : [0, 0]
+      const recordsEnd = readCommitted ? tail[0] : partition.log.highWatermark
+      const skipped: Record<number, number> = {}
+      for (const offset of new Set(query.offsets)) {
+        if (offset >= recordsEnd || readsLeft-- <= 0) continue
+        skipped[offset] = await countSkipped(partition, offset, readCommitted)
+      }
+      results.push({ tail, skipped })
+    }
+    return results
+  }
+}
+
+function keyOf({ topicId, partition, readCommitted }: Omit<Query, 'offsets'>): string {
+  return `${topicId} ${partition} ${readCommitted}`
+}
+
+const encode = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value))
+const decode = (bytes: Uint8Array): unknown => JSON.parse(new TextDecoder().decode(bytes))

@@ -1,0 +1,25 @@
+// The offsets that a reader skips, by its isolation level: markers, and under `read_committed` also aborted records.
+
+import { asOffset } from '../../base/brand.ts'
+import type { Partition } from '../partition.ts'
+import { countUndelivered } from './undelivered.ts'
+
+/** From `from` up to the high watermark. A lower bound, as `countUndelivered` is. */
+export function countSkipped(
+  partition: Partition,
+  from: number,
+  readCommitted: boolean,
+): Promise<number> {
+  const { log, producers } = partition
+  const end = log.highWatermark
+  if (readCommitted) return partition.countUndelivered(asOffset(from), end)
+  // To this reader every offset is stable, nothing is aborted, and records may reach to the end.
+  const stable = { lastStableOffset: end, abortedIn: () => [] }
+  const ledger = { isUnused: producers.state.ledger.isUnused, recordsEnd: end }
+  return countUndelivered({ log, stable, ledger }, asOffset(from), end)
+}
+
+/** The offsets below the last stable offset after which no committed record follows. Knowing them takes no read. */
+export function skippedTail({ producers, lastStableOffset }: Partition): [number, number] {
+  return [producers.state.ledger.recordsEnd, lastStableOffset ?? 0]
+}
