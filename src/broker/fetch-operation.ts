@@ -281,13 +281,13 @@ export class FetchOperation {
 
 /** Since `answer` was given. */
 function hasMoved(
-  { log, lastStableOffset }: Partition,
+  { log, stable }: Partition,
   target: FetchTarget,
   answer: FetchAnswer,
 ): boolean {
   return (
     log.highWatermark !== answer.highWatermark ||
-    (lastStableOffset ?? -1) !== answer.lastStableOffset ||
+    (stable.readableEnd ?? -1) !== answer.lastStableOffset ||
     log.logStart !== answer.logStart ||
     checkLeader(log.role, target.currentLeaderEpoch) !== ErrorCode.NONE
   )

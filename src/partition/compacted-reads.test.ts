@@ -25,9 +25,9 @@ function led(log: StoredLog, highWatermark = log.end.offset): ReadableRecords {
     },
     older: undefined,
     stable: {
-      ...{ lastStableOffset: highWatermark, hasFailed: false },
+      ...{ readableEnd: highWatermark, hasFailed: false },
       load: () => Promise.resolve(),
-      abortedIn: () => [],
+      abortedOf: () => [],
     },
   }
 }

@@ -10,7 +10,6 @@ import type { ReadRequest, StoredBytes } from '../storage/store.ts'
 import { barrierErrorCode, storeErrorCode } from './errors.ts'
 import { checkLeader } from './leader-check.ts'
 import { findRecordAhead, fromFirstRecord } from './records-ahead.ts'
-import { abortedAmong } from './transactions/aborted-set.ts'
 import type { StableRecords } from './transactions/stable-records.ts'
 import { isElsewhere, readOlder, readAnywhere } from './whole-log.ts'
 
@@ -45,7 +44,7 @@ export interface FetchAnswer {
   /** No chunks where there is nothing to read. */
   readonly records: StoredBytes | undefined
   /** For `read_committed`: the aborted transactions that have a batch among the records, by first offset. */
-  readonly aborted?: readonly AbortedRange[]
+  readonly aborted?: readonly AbortedRange[] | undefined
   /**
    * Reads what is not on this disk any more; it may take long, and never rejects. The answer has no records then, though there are some: a
    * client that is given it asks for the same again.
@@ -74,7 +73,7 @@ const NONE_OFFSET = asOffset(-1)
 export interface ReadableRecords {
   readonly log: ReadableLog
   readonly older: OlderRecords | undefined
-  readonly stable: Pick<StableRecords, 'lastStableOffset' | 'hasFailed' | 'load' | 'abortedIn'>
+  readonly stable: Pick<StableRecords, 'readableEnd' | 'hasFailed' | 'load' | 'abortedOf'>
 }
 
 /** Answers without waiting when the bytes are in memory, when there are none, and mostly when it fails. */
@@ -106,10 +105,12 @@ function readWithin(
   }
   if (request.maxBytes <= 0 && !request.minOneBatch) return answer(records, undefined)
   if (request.readCommitted !== true) return readBatches(records, request)
-  const stableEnd = records.stable.lastStableOffset
+  const stableEnd = records.stable.readableEnd
   if (stableEnd === undefined) return whileLoading(records)
   if (fetchOffset >= stableEnd) return answer(records, undefined)
-  return readBatches(records, { ...request, stableEnd })
+  const { currentLeaderEpoch, maxBytes, minOneBatch } = request
+  // A spread would take as long as the rest of a fetch from memory.
+  return readBatches(records, { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, maxBytes, minOneBatch, stableEnd })
 }
 
 /** The client waits as at the end of the log, and the partition's listeners are woken when the load is done. */
@@ -218,20 +219,26 @@ function deliver(
   const { stableEnd } = request
   const stored = withinBounds(read, request)
   if (stored === undefined || stableEnd === undefined) return answer(records, stored, stableEnd)
-  const withList = (aborted: readonly AbortedRange[]): FetchAnswer => ({
-    ...answer(records, stored, stableEnd),
-    aborted: abortedAmong(aborted, stored.chunks),
-  })
-  const fail = (error: unknown): FetchAnswer => {
-    stored.release?.()
-    return failed(readError(records.log, request, error))
-  }
   try {
-    const aborted = records.stable.abortedIn(request.fetchOffset, stored.next)
-    return aborted instanceof Promise ? aborted.then(withList, fail) : withList(aborted)
+    const aborted = records.stable.abortedOf(request.fetchOffset, stored)
+    if (!(aborted instanceof Promise)) return answer(records, stored, stableEnd, aborted)
+    return aborted.then(
+      (list) => answer(records, stored, stableEnd, list),
+      (error: unknown) => undeliverable(records, request, stored, error),
+    )
   } catch (error) {
-    return fail(error)
+    return undeliverable(records, request, stored, error)
   }
+}
+
+function undeliverable(
+  { log }: ReadableRecords,
+  request: FetchRequest,
+  stored: StoredBytes,
+  error: unknown,
+): FetchAnswer {
+  stored.release?.()
+  return failed(readError(log, request, error))
 }
 
 /** After a read from disk: another may lead by now, and this log have begun anew (law R10), so that it says nothing of offsets. */
@@ -270,7 +277,8 @@ function divergence(
 function answer(
   { log, stable }: ReadableRecords,
   records: StoredBytes | undefined,
-  stableEnd = stable.lastStableOffset,
+  stableEnd = stable.readableEnd,
+  aborted?: readonly AbortedRange[],
 ): FetchAnswer {
   return {
     error: ErrorCode.NONE,
@@ -278,6 +286,7 @@ function answer(
     lastStableOffset: stableEnd ?? NONE_OFFSET,
     logStart: log.logStart,
     records,
+    aborted,
     diverging: undefined,
   }
 }

@@ -52,7 +52,7 @@ export interface SearchableRecords {
   readonly older: OlderRecords | undefined
   /** `remote.storage.enable` */
   readonly isTiered: boolean
-  readonly stable: Pick<StableRecords, 'lastStableOffset' | 'hasFailed' | 'load'>
+  readonly stable: Pick<StableRecords, 'readableEnd' | 'hasFailed' | 'load'>
 }
 
 export async function listOffset(
@@ -113,10 +113,10 @@ async function belowEnd(
   answer: (end: Offset) => ListOffsetAnswer | Promise<ListOffsetAnswer>,
 ): Promise<ListOffsetAnswer> {
   if (request.readCommitted !== true) return answer(log.highWatermark)
-  if (stable.lastStableOffset === undefined) await stable.load()
+  if (stable.readableEnd === undefined) await stable.load()
   const refused = checkLeader(log.role, request.currentLeaderEpoch)
   if (refused !== ErrorCode.NONE) return failed(refused)
-  const end = stable.lastStableOffset
+  const end = stable.readableEnd
   if (end !== undefined) return answer(end)
   return failed(stable.hasFailed ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.OFFSET_NOT_AVAILABLE)
 }

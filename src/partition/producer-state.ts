@@ -121,9 +121,7 @@ export class ProducerState {
   /** Whether it is known at which sequence the producer continues in this epoch. */
   knowsSequence(producerId: number, producerEpoch: number): boolean {
     const entry = this.#entries.get(producerId)
-    if (entry === undefined) return false
-    if (entry.batches.length > 0 || entry.producerEpoch !== producerEpoch) return true
-    return entry.marker?.isSequenceUnknown !== true
+    return entry !== undefined && hasSequence(entry, producerEpoch)
   }
 
   /** Whether the batch or marker at this offset is among the last of its producer. */
@@ -144,7 +142,7 @@ export class ProducerState {
     const entry = this.#entries.get(producerId)
     const epoch = producerEpochAt(bytes, at)
     const first = baseSequenceAt(bytes, at)
-    if (entry === undefined || !this.knowsSequence(producerId, epoch)) {
+    if (entry === undefined || !hasSequence(entry, epoch)) {
       // Without state (retention or DeleteRecords took it, or it expired) a producer may go on anywhere.
       return startsAtZero ? checkFirst(producerId, epoch, first) : NEXT
     }
@@ -284,6 +282,11 @@ export class ProducerState {
     this.#earlier.clear()
     this.ledger.restore(emptyLedger(asOffset(0)))
   }
+}
+
+function hasSequence(entry: ProducerEntry, producerEpoch: number): boolean {
+  if (entry.batches.length > 0 || entry.producerEpoch !== producerEpoch) return true
+  return entry.marker?.isSequenceUnknown !== true
 }
 
 function checkFirst(producerId: number, epoch: number, sequence: number): SequenceCheck {

@@ -52,6 +52,7 @@ export class ProducerTracker {
   #keptTo: Offset = asOffset(0)
   /** By the monotonic clock: when the last rebuild failed. */
   #failedAtMs: number | undefined
+  #failedWithoutTransactions = false
   /** Called back when the commit has moved, the log was truncated, or the tracker closes. */
   #waiting: (() => void)[] = []
   /** Counts rebuilds, so that one that was overtaken by a truncation stops. */
@@ -98,6 +99,11 @@ export class ProducerTracker {
   /** The last rebuild could not read the log. */
   get hasFailed(): boolean {
     return this.#failedAtMs !== undefined
+  }
+
+  /** The last rebuild that ended had met no transaction when it failed. This holds while it is retried. */
+  get failedWithoutTransactions(): boolean {
+    return this.#failedWithoutTransactions
   }
 
   /** How long the oldest open transaction has been open; undefined if none is, or the state is not loaded. */
@@ -310,8 +316,9 @@ export class ProducerTracker {
     const replayed = runLimited(this.#rebuilds, () => this.#replay(rebuild))
     this.#rebuilding = replayed.catch((error: unknown) => {
       if (rebuild !== this.#rebuild) return
-      // The log stays readable; only idempotent produce and `read_committed` reads are refused until a rebuild succeeds.
+      // The log stays readable; idempotent produce and `read_committed` reads of transactions are refused until a rebuild succeeds.
       this.#failedAtMs = this.#clock.monotonicMs()
+      this.#failedWithoutTransactions = this.state.ledger.isUnused
       this.#logger.error('producer state could not be rebuilt from the log', {
         error: errorText(error),
       })
@@ -382,6 +389,7 @@ export class ProducerTracker {
   #finish(): void {
     this.#next = this.#log.logEnd.offset
     this.#isLoaded = true
+    this.#failedWithoutTransactions = false
     this.#loadedSinceMs = this.#clock.monotonicMs()
     if (this.#bytesSinceSnapshot >= SNAPSHOT_BYTES) this.#saveSnapshotLater()
     this.#onLoaded?.()

@@ -59,7 +59,7 @@ export class TransactionLedger {
   }
 
   openOf(producerId: number): Readonly<OpenTransaction> | undefined {
-    return this.#open.get(producerId)
+    return this.#open.size === 0 ? undefined : this.#open.get(producerId)
   }
 
   allOpen(): Iterable<Readonly<OpenTransaction>> {
@@ -75,8 +75,7 @@ export class TransactionLedger {
   }
 
   markCommitted(highWatermark: Offset): void {
-    const [first] = this.#ending
-    if (first === undefined || first.markerOffset >= highWatermark) return
+    if (this.#ending.length === 0 || this.#ending[0]!.markerOffset >= highWatermark) return
     this.#ending = this.#ending.filter(({ markerOffset }) => markerOffset >= highWatermark)
   }
 

@@ -8,8 +8,9 @@ import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { Level } from '../../base/format-level.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { Prng } from '../../env/sim/prng.ts'
-import { ErrorCode } from '../../protocol/error-codes.ts'
+import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { ReplicatedLogDouble } from '../../replicated/testing/double.ts'
+import { StoreError } from '../../storage/store.ts'
 import { decodeProducerImage, encodeProducerSnapshot } from '../producer-snapshot.ts'
 import { batchOf, fixture, NOW_MS } from '../testing/fixture.ts'
 import { OlderDouble } from '../testing/older.ts'
@@ -155,6 +156,62 @@ test('records from the bucket come with its aborted transactions', async () => {
   const { partition } = fixture({ log, older })
   assert.deepEqual(await readCommitted(partition), ['committed'])
   assert.deepEqual(await partition.abortedIn(asOffset(0), asOffset(5)), older.aborted)
+})
+
+test('a replica that lost its snapshots still asks the bucket for aborted transactions', async () => {
+  const { log, partition: before } = fixture()
+  for (const batch of [dataBatch(1, 'aborted'), markerBatch(1, false), batchOf(['plain'])]) {
+    log.append(batch)
+  }
+  log.commit()
+  const older = new OlderDouble(log, asOffset(2))
+  older.aborted = await before.abortedIn(asOffset(0), asOffset(2))
+  assert.ok(await log.release(asOffset(2)))
+  before.close()
+  for (const at of (await log.snapshots.survey()).held) {
+    const snapshot = await log.snapshots.latest(at.offset)
+    snapshot!.bytes.fill(0)
+  }
+  const { partition } = fixture({ log, older })
+  assert.deepEqual(await readCommitted(partition), ['plain'])
+  assert.deepEqual(await partition.abortedIn(asOffset(0), asOffset(3)), older.aborted)
+})
+
+/** A restart of the only replica, whose batch at offset 1 is damaged. */
+async function damaged(batches: readonly Uint8Array[]) {
+  const log = new ReplicatedLogDouble()
+  for (const batch of batches) log.append(batch)
+  log.commit()
+  const read = log.read.bind(log)
+  log.read = (request) => {
+    if (request.from === 1) throw new StoreError('corrupt', 'a flipped bit')
+    return read(request.from === 0 ? { ...request, below: asOffset(1) } : request)
+  }
+  const rig = fixture({ log })
+  await rig.partition.stable.load()
+  const fetched = async (from: number) => {
+    const { error, records } = await fetchCommitted(rig.partition, from, 1)
+    return error === ErrorCode.NONE ? (records?.next ?? 'waits') : errorName(error)
+  }
+  return { ...rig, fetched, repair: () => (log.read = read) }
+}
+
+test('damage of the only replica leaves plain records readable, and no transactional one', async () => {
+  const plain = ['a', 'b', 'c'].map((value) => batchOf([value]))
+  const { partition, clock, fetched, repair } = await damaged([...plain, dataBatch(1, 'open')])
+  const failure = 'KAFKA_STORAGE_ERROR'
+  assert.deepEqual(await Promise.all([0, 1, 2, 3].map(fetched)), [1, failure, 3, failure])
+  const latest = { timestampMs: -1, currentLeaderEpoch: -1, readCommitted: true }
+  assert.equal((await partition.listOffset(latest)).offset, 4)
+  assert.equal(partition.lastStableOffset, undefined, 'uploads and compaction wait')
+  repair()
+  clock.ms += 2_000
+  assert.equal(await fetched(3), failure)
+  await turn()
+  assert.deepEqual([await fetched(3), partition.lastStableOffset], ['waits', 3])
+
+  const transactional = await damaged([dataBatch(1, 'open'), batchOf(['b']), batchOf(['c'])])
+  assert.equal(await transactional.fetched(2), failure)
 })
 
 test('full index files leave memory, a corrupt one is rebuilt, and the log start deletes them', async () => {

@@ -3,11 +3,13 @@
 
 import { asOffset, type Offset } from '../../base/brand.ts'
 import { Level } from '../../base/format-level.ts'
+import { hasTransactionalBatch } from '../../records/markers.ts'
 import type { AbortedRange, OlderRecords } from '../../replicated/older-records.ts'
 import type { ReplicatedLog } from '../../replicated/replicated-log.ts'
-import { StoreError } from '../../storage/store.ts'
+import { type StoredBytes, StoreError } from '../../storage/store.ts'
 import type { ProducerTracker } from '../producer-tracker.ts'
 import type { AbortedIndex } from './aborted-index.ts'
+import { abortedAmong } from './aborted-set.ts'
 
 const NONE: readonly AbortedRange[] = []
 
@@ -35,6 +37,19 @@ export class StableRecords {
     return asOffset(Math.max(stable, log.logStart))
   }
 
+  /**
+   * Where `read_committed` consumers stop: the last stable offset. Nothing repairs a partition's only replica, so if damage keeps it from
+   * loading and it shows no transaction before the damage, they read up to the high watermark. `abortedOf` then refuses every
+   * transactional batch, so no consumer reads past one.
+   */
+  get readableEnd(): Offset | undefined {
+    const end = this.lastStableOffset
+    if (end !== undefined) return end
+    const { log, producers } = this.#options
+    const isPlain = producers.failedWithoutTransactions && log.voters.length === 1
+    return isPlain ? log.highWatermark : undefined
+  }
+
   /** The last attempt to load could not read the log. */
   get hasFailed(): boolean {
     return this.#options.producers.hasFailed || this.#options.index.hasFailed
@@ -53,7 +68,7 @@ export class StableRecords {
    */
   abortedIn(from: Offset, to: Offset): readonly AbortedRange[] | Promise<readonly AbortedRange[]> {
     const { log, older, index } = this.#options
-    if (from >= to || this.#hasNoTransactions) return NONE
+    if (from >= to || this.#hasNoTransactionsFrom(from)) return NONE
     if (from < log.logStart) {
       throw new StoreError('offset-out-of-range', `${from} is below the start of ${log.id}`)
     }
@@ -61,6 +76,28 @@ export class StableRecords {
     if (from >= border || older === undefined) return index.search(from, to)
     if (to <= border) return older.abortedIn(from, to)
     return this.#acrossBorder(older, { from, border, to })
+  }
+
+  /** The aborted transactions that have a batch in what was read at `from`, by first offset. Fails as `abortedIn` does. */
+  abortedOf(
+    from: Offset,
+    { chunks, next }: StoredBytes,
+  ): readonly AbortedRange[] | Promise<readonly AbortedRange[]> {
+    if (this.#hasNoTransactionsFrom(from) || !chunks.some(hasTransactionalBatch)) return NONE
+    if ((this.lastStableOffset ?? -1) < next) {
+      void this.load()
+      const { id } = this.#options.log
+      throw new StoreError('not-local', `${id} does not know its transactions below offset ${next}`)
+    }
+    const aborted = this.abortedIn(from, next)
+    if (aborted instanceof Promise) return aborted.then((all) => abortedAmong(all, chunks))
+    return abortedAmong(aborted, chunks)
+  }
+
+  /** A replica that lost its snapshots has replayed only its local batches, so its state says nothing about tiered ones. */
+  #hasNoTransactionsFrom(from: Offset): boolean {
+    const { log, older } = this.#options
+    return this.#hasNoTransactions && (older === undefined || from >= log.localStart)
   }
 
   get #hasNoTransactions(): boolean {
@@ -73,7 +110,7 @@ export class StableRecords {
     older: OlderRecords,
     { from, border, to }: Record<'from' | 'border' | 'to', Offset>,
   ): Promise<readonly AbortedRange[]> {
-    const local = await this.#options.index.search(border, to)
+    const local = await this.abortedIn(border, to)
     const tiered = await older.abortedIn(from, border)
     const byMarker = new Map([...local, ...tiered].map((range) => [range.lastOffset, range]))
     return [...byMarker.values()].toSorted((a, b) => a.lastOffset - b.lastOffset)
