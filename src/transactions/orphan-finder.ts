@@ -143,9 +143,8 @@ export class OrphanFinder {
       this.#dueMs.set(suspect.key, env.clock.monotonicMs() + this.#options.askAfterMs)
     }
     if (this.#closed) return
-    await Promise.all(
-      orphans.map(({ participant, transaction }) => this.abort(participant, transaction)),
-    )
+    // Not awaited: a partition that can't commit would stop the scan of all others. The next scan skips what has its marker.
+    for (const { participant, transaction } of orphans) void this.abort(participant, transaction)
   }
 }
 

@@ -242,3 +242,34 @@ test('a check at once finds young orphans, but leaves a topic that is being rest
   await time.advance(500)
   assert.deepEqual(b.open, [])
 })
+
+test('a partition that cannot commit an abort does not keep the orphans of others open', async () => {
+  const { a, b, time, coordinator } = await coordinatorRig()
+  a.begin({ producerId: 7, producerEpoch: 0 })
+  a.transactions.abortOrphan = () => {
+    a.open = []
+    return new Promise(() => {})
+  }
+  coordinator.checkOrphans()
+  await time.advance(1)
+  b.begin({ producerId: 8, producerEpoch: 0 })
+  await time.advance(1_000)
+  assert.deepEqual([a.open, b.open], [[], []])
+})
+
+test('the gauges count ids, and a transaction until its markers are committed', async () => {
+  const { a, init, begin, commit, now, time, metrics } = await coordinatorRig()
+  const gauges = () =>
+    ['transactional_ids', 'transactions_open', 'transaction_oldest_open_seconds'].map((name) =>
+      metrics.sum(`chronik_${name}`),
+    )
+  await now(init('idle'))
+  const producer = await begin(['a'], 60_000)
+  await time.advance(2_000)
+  a.markerError = NOT_LEADER_OR_FOLLOWER
+  await now(commit(producer))
+  assert.deepEqual(gauges(), [2, 1, 2])
+  a.markerError = NONE
+  await time.advance(50)
+  assert.deepEqual(gauges(), [2, 0, 0])
+})

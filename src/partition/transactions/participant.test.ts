@@ -58,6 +58,23 @@ test('a late marker does not end the next transaction', async () => {
   assert.equal(sendBatch(partition, dataBatch(1, 'zombie', 1)), ErrorCode.INVALID_PRODUCER_EPOCH)
 })
 
+test('the retries of an uncommitted marker wait for it, but a new coordinator writes its own', async () => {
+  const { log, partition } = fixture()
+  log.autoCommit = false
+  sendBatch(partition, dataBatch(1, 'a'), joinAt(partition, 10))
+  const results: ErrorCode[] = []
+  for (const coordinatorEpoch of [1, 1, 1, 2, 2]) {
+    const ended = endAt(partition, 11, { position: { coordinatorEpoch, offset: 11 } })
+    void ended.then((error) => results.push(error))
+  }
+  assert.equal(log.logEnd.offset, 3)
+  for (const [offset, answered] of [[1, 0], [2, 3], [3, 5]] as const) {
+    log.commit(asOffset(offset))
+    await new Promise((resolve) => setImmediate(resolve))
+    assert.deepEqual(results, Array(answered).fill(NONE))
+  }
+})
+
 test('a sequence from before the marker is no duplicate, and a failed join is not overtaken', async () => {
   const { partition } = fixture()
   const failed = { kind: 'refused', error: NOT_ENOUGH_REPLICAS, message: null } as const

@@ -3,7 +3,7 @@
 // their positions in the coordinator's log; those are known only for the present leader epoch.
 
 import { assert } from '../../base/assert.ts'
-import type { LeaderEpoch, Offset } from '../../base/brand.ts'
+import { asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
 import { Level } from '../../base/format-level.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -121,10 +121,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     const unavailable = this.#unavailable(marker.leaderEpoch)
     if (unavailable !== ErrorCode.NONE) return unavailable
     const obsolete = this.#obsolete(marker)
-    if (obsolete === ErrorCode.NONE) {
-      const { coordinatorEpoch } = marker.position
-      return this.#outcomeOf(this.#append({ ...marker, coordinatorEpoch }, marker.position))
-    }
+    if (obsolete === ErrorCode.NONE) return this.#writeOnce(marker)
     // The coordinator gives the marker up, so what the refusal rests on must be committed.
     const error = commitErrorCode(await this.#log.whenCommitted(this.#log.logEnd))
     return error === ErrorCode.NONE ? obsolete : error
@@ -190,6 +187,18 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
       position.coordinatorEpoch < (entry.marker?.coordinatorEpoch ?? -1) ||
       (join !== undefined && isPositionBelow(position, join))
     return isFenced ? ErrorCode.TRANSACTION_COORDINATOR_FENCED : ErrorCode.NONE
+  }
+
+  /** A coordinator retries every few seconds while the log can't commit, and each copy would take more of the disk's reserve. */
+  async #writeOnce(marker: TransactionMarker): Promise<ErrorCode> {
+    const { producerId, position } = marker
+    const { coordinatorEpoch, offset } = position
+    const last = this.#orderOf(producerId)?.marker
+    if (last?.position.coordinatorEpoch !== coordinatorEpoch || last.position.offset !== offset) {
+      return this.#outcomeOf(this.#append({ ...marker, coordinatorEpoch }, position))
+    }
+    const end = { epoch: this.#log.role.epoch, offset: asOffset(last.offset + 1) }
+    return commitErrorCode(await this.#log.whenCommitted(end))
   }
 
   /** The coordinator has verified a later epoch, so it no longer holds this transaction. The new one must not adopt its records. */
