@@ -1,4 +1,4 @@
-// Matches subscription patterns against topic names, in RE2 syntax as in Kafka. JavaScript's RegExp backtracks, so one pattern could stall
+// Matches clients' patterns against topic names or transactional ids, in RE2 syntax as in Kafka. JavaScript's RegExp backtracks, so one pattern could stall
 // the node; RE2 takes time proportional to the name's length times the pattern's size, which is bounded here.
 
 import type * as re2js from 're2js'
@@ -7,6 +7,8 @@ import { Turns } from '../../env/turns.ts'
 
 /** In characters, with counted repetitions such as `x{100}` written out. */
 const PATTERN_SIZE_MAX = 8_000
+/** Instructions times characters of one match: the largest pattern may meet the longest topic name. */
+const WORK_MAX = 4_000_000
 /** Instructions times characters that count as one step of a turn. */
 const WORK_PER_STEP = 2_000
 
@@ -24,10 +26,12 @@ export class PatternMatcher {
     this.#env = env
   }
 
-  /** Why the pattern is refused; undefined if it is valid. */
-  async problemOf(pattern: string): Promise<string | undefined> {
+  /** Why the pattern is refused; undefined if it is valid. `longestName`: in characters, if names may be longer than a topic's. */
+  async problemOf(pattern: string, longestName = 0): Promise<string | undefined> {
     const compiled = await this.#compile(pattern)
-    return typeof compiled === 'string' ? compiled : undefined
+    if (typeof compiled === 'string') return compiled
+    if (compiled.programSize() * longestName <= WORK_MAX) return undefined
+    return `The pattern is too large for a name of ${longestName} characters.`
   }
 
   /** The names that the pattern matches as a whole and that `accept` takes. An invalid pattern matches none. */

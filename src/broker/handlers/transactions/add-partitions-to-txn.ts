@@ -20,12 +20,14 @@ type Needed = Pick<Services, 'authorizer' | 'transactions' | 'controller'>
 const FENCED_SINCE = 2
 const BATCHED_SINCE = 4
 const ABORTABLE_SINCE = 5
+/** Producers send one. Each takes time in proportion to the partitions that its transaction already has. */
+const TRANSACTIONS_MAX = 100
 
 export class AddPartitionsToTxnHandler implements ApiHandler<Request, Response> {
   readonly notes =
     'Kafka reserves versions 4 and 5 for brokers and requires ClusterAction. Chronik also accepts them with the ACLs of ' +
     'the earlier versions, Write on the transactional id and on the topics, because some clients send the highest ' +
-    'version. While the previous transaction completes, the request waits up to 2 s before it fails with ' +
+    'version. A request may name 100 transactions. While the previous transaction completes, the request waits up to 2 s before it fails with ' +
     'CONCURRENT_TRANSACTIONS.'
   readonly #services: Needed
 
@@ -38,6 +40,7 @@ export class AddPartitionsToTxnHandler implements ApiHandler<Request, Response> 
       context.version >= BATCHED_SINCE &&
       allowsOnCluster(quietly(this.#services.authorizer), context, AclOperation.clusterAction)
     const asked = transactionsOf(context, request)
+    if (asked.length > TRANSACTIONS_MAX) return this.failed(request, ErrorCode.INVALID_REQUEST, context)
     const errors = await Promise.all(asked.map((one) => this.#handleOne(context, one, isBroker)))
     return responseOf(context, asked, errors)
   }

@@ -1,5 +1,6 @@
 // DescribeTransactions: the state of transactional ids that this node coordinates (KIP-664).
 
+import { Turns } from '../../../env/turns.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { describeTransactions } from '../../../protocol/messages/describe-transactions.ts'
@@ -13,6 +14,7 @@ import type { Services } from '../../services.ts'
 type Request = RequestOf<typeof describeTransactions>
 type Response = ResponseInputOf<typeof describeTransactions>
 type Described = Response['transactionStates'][number]
+type Needed = Pick<Services, 'authorizer' | 'transactions' | 'env'>
 
 const { describe } = AclOperation
 
@@ -20,16 +22,18 @@ export class DescribeTransactionsHandler implements ApiHandler<Request, Response
   readonly notes =
     'An id that is requested twice is described once. A transaction that is completing lists the partitions that still ' +
     'need a marker.'
-  readonly #services: Pick<Services, 'authorizer' | 'transactions'>
+  readonly #services: Needed
 
-  constructor(services: Pick<Services, 'authorizer' | 'transactions'>) {
+  constructor(services: Needed) {
     this.#services = services
   }
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
-    const described = [...new Set(request.transactionalIds)].map((id) =>
-      this.#describe(context, id),
-    )
+    const turns = new Turns(this.#services.env.timers)
+    const described: Promise<Described>[] = []
+    for await (const id of turns.each(new Set(request.transactionalIds))) {
+      described.push(this.#describe(context, id))
+    }
     return { throttleTimeMs: 0, transactionStates: await Promise.all(described) }
   }
 

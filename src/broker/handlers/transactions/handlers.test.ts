@@ -32,6 +32,10 @@ test('partitions are added all or none, in the batched form with the ACLs of a p
   assert.deepEqual(await add(4, ['more'], verify), ['INVALID_TXN_STATE'])
   assert.deepEqual([await add(5, ['more']), await add(5, ['more'], verify)], [['NONE'], ['NONE']])
 
+  const transactions = Array.from({ length: 101 }, () => ({ ...producer, topics: [] }))
+  const tooMany = await client.send(APIS.AddPartitionsToTxn, 5, { transactions })
+  assert.equal(tooMany.errorCode, ErrorCode.INVALID_REQUEST)
+
   authorizer.may = (_operation, _resource, name) => name !== 'more'
   const { transactionStates } = await client.send(APIS.DescribeTransactions, 0, {
     transactionalIds: ['t'],
@@ -86,4 +90,28 @@ test('transactions are listed by pattern, duration and ACL', async (t) => {
   assert.deepEqual(await list({ transactionalIdPattern: 'app-.' }), ['app-1'])
   assert.deepEqual(await list({ durationFilter: 3_600_000 }), [])
   assert.equal(await list({ transactionalIdPattern: '(' }), 'INVALID_REGULAR_EXPRESSION')
+  // RE2 takes time in proportion to the pattern, with its repetitions written out, times the id.
+  const tooLarge = 'INVALID_REGULAR_EXPRESSION'
+  assert.equal(await list({ transactionalIdPattern: 'a{1000}'.repeat(9) }), tooLarge)
+  assert.deepEqual(await list({ transactionalIdPattern: 'a{1000}' }), [])
+  await beginTransaction(rig, 'x'.repeat(30_000), 'there')
+  assert.equal(await list({ transactionalIdPattern: 'a{1000}' }), tooLarge)
+  assert.deepEqual(await list({ transactionalIdPattern: 'app-.*' }), ['app-1'])
+})
+
+test('many transactional ids are described over several event loop turns', async (t) => {
+  const { client, authorizer } = await accessRig(t)
+  let asked = 0
+  let askedInFirstTurn = 0
+  authorizer.may = () => {
+    if (asked++ === 0) setImmediate(() => (askedInFirstTurn = asked))
+    return true
+  }
+  const transactionalIds = Array.from({ length: 500 }, (_, i) => `id-${i}`)
+  const response = await client.send(APIS.DescribeTransactions, 0, { transactionalIds })
+  assert.deepEqual(
+    response.transactionStates.map((one) => one.transactionalId),
+    transactionalIds,
+  )
+  assert.ok(askedInFirstTurn > 0 && askedInFirstTurn < 500, `${askedInFirstTurn} in one turn`)
 })

@@ -1,6 +1,7 @@
 // ListTransactions: the transactional ids that this node coordinates, filtered (KIP-664, KIP-994, KIP-1152).
 
 import { Turns } from '../../../env/turns.ts'
+import { PatternMatcher } from '../../../groups/consumer/pattern-matcher.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { listTransactions } from '../../../protocol/messages/list-transactions.ts'
@@ -21,26 +22,23 @@ const STATES: ReadonlySet<string> = new Set([
   'PrepareEpochFence',
   'Dead',
 ])
-const PATTERN_CHARACTERS_MAX = 1_000
 /** In steps of `Turns`. */
 const STEPS_PER_ID = 0.1
-const STEPS_PER_MATCH = 2
 
 export class ListTransactionsHandler implements ApiHandler<Request, Response> {
   readonly notes =
-    'The id pattern has RE2 syntax, as in Kafka, and at most 1,000 characters. No transaction is ever in the state ' +
-    'PrepareEpochFence or Dead.'
+    'The id pattern has RE2 syntax, as in Kafka, and at most 8,000 characters with its repetitions written out; ' +
+    'fewer if an id has more than 249 characters. No transaction is ever in the state PrepareEpochFence or Dead.'
   readonly #services: Needed
+  readonly #matcher: PatternMatcher
 
   constructor(services: Needed) {
     this.#services = services
+    this.#matcher = new PatternMatcher(services.env)
   }
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     const { transactions, env } = this.#services
-    const pattern = request.transactionalIdPattern ?? ''
-    const matches = pattern === '' ? () => true : await compilePattern(pattern)
-    if (matches === undefined) return this.failed(request, ErrorCode.INVALID_REGULAR_EXPRESSION)
     const rows = await transactions.list()
     if (typeof rows === 'number') return this.failed(request, rows)
     const authorizer = quietly(this.#services.authorizer)
@@ -55,35 +53,33 @@ export class ListTransactionsHandler implements ApiHandler<Request, Response> {
       if (states.size > 0 && !states.has(state)) continue
       if (producerIds.size > 0 && !producerIds.has(producerId)) continue
       if (durationFilter >= 0 && nowMs - startMs <= durationFilter) continue
-      await turns.take(pattern === '' ? STEPS_PER_ID : STEPS_PER_MATCH)
+      await turns.take(STEPS_PER_ID)
       const { describe } = AclOperation
       if (!authorizer.allows(context, describe, AclResource.transactionalId, transactionalId))
         continue
-      if (matches(transactionalId))
-        listed.push({ transactionalId, producerId, transactionState: state })
+      listed.push({ transactionalId, producerId, transactionState: state })
     }
+    const matching = await this.#matching(listed, request.transactionalIdPattern ?? '')
+    if (matching === undefined) return this.failed(request, ErrorCode.INVALID_REGULAR_EXPRESSION)
     return {
       throttleTimeMs: 0,
       errorCode: ErrorCode.NONE,
       unknownStateFilters: [...states].filter((state) => !STATES.has(state)),
-      transactionStates: listed,
+      transactionStates: matching,
     }
+  }
+
+  /** Undefined: the pattern is invalid, or matching it would stall the event loop. */
+  async #matching(listed: Listed[], pattern: string): Promise<Listed[] | undefined> {
+    if (pattern === '') return listed
+    const ids = listed.map(({ transactionalId }) => transactionalId)
+    const longest = ids.reduce((most, { length }) => Math.max(most, length), 0)
+    if ((await this.#matcher.problemOf(pattern, longest)) !== undefined) return undefined
+    const matched = new Set(await this.#matcher.matching(pattern, () => ids, () => true))
+    return listed.filter(({ transactionalId }) => matched.has(transactionalId))
   }
 
   failed(_request: Request, errorCode: ErrorCode): Response {
     return { throttleTimeMs: 0, errorCode, unknownStateFilters: [], transactionStates: [] }
-  }
-}
-
-/** Undefined: the pattern is not valid. RE2 matches in linear time; a backtracking RegExp could stall the event loop. */
-async function compilePattern(pattern: string): Promise<((id: string) => boolean) | undefined> {
-  if (pattern.length > PATTERN_CHARACTERS_MAX) return undefined
-  const { RE2JS, RE2JSException } = await import('re2js')
-  try {
-    const compiled = RE2JS.compile(pattern)
-    return (id) => compiled.matches(id)
-  } catch (error) {
-    if (error instanceof RE2JSException) return undefined
-    throw error
   }
 }
