@@ -280,11 +280,7 @@ export class FetchOperation {
 }
 
 /** Since `answer` was given. */
-function hasMoved(
-  { log, stable }: Partition,
-  target: FetchTarget,
-  answer: FetchAnswer,
-): boolean {
+function hasMoved({ log, stable }: Partition, target: FetchTarget, answer: FetchAnswer): boolean {
   return (
     log.highWatermark !== answer.highWatermark ||
     (stable.readableEnd ?? -1) !== answer.lastStableOffset ||

@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { asNodeId } from '../base/brand.ts'
 import { APIS } from '../protocol/apis.ts'
+import { dataBatch, markerBatch } from '../partition/testing/transactional.ts'
 import { batchOf, fetchRequest, fetchValues, produce, rigFor } from './testing/requests.ts'
 
 test('requests are counted by API, with their errors, bytes and times', async (t) => {
@@ -97,4 +98,34 @@ test('refused clients show, and those that were kept from sending for want of ro
   log.commit()
   await Promise.all(answers)
   assert.ok(metrics.sum('chronik_throttled_seconds_total') >= 0.04)
+})
+
+test('partitions report their open transactions and their last stable offset', async (t) => {
+  const { metrics, broker, ...rig } = await rigFor(t)
+  await rig.createTopic('orders', { partitions: 2 })
+  const { log, producers } = broker.partitions.get('orders', 1)!
+  const append = async (...batches: Uint8Array[]): Promise<void> => {
+    for (const batch of batches) log.append(batch)
+    await log.whenCommitted(log.logEnd)
+  }
+  const gauges = () =>
+    ['partitions_open_transactions', 'partition_last_stable_offset'].map((name) =>
+      metrics.sum(`chronik_${name}`),
+    )
+  const ages = () =>
+    ['partitions', 'partition'].map((of) =>
+      metrics.sum(`chronik_${of}_oldest_transaction_age_seconds`),
+    )
+  await append(batchOf(['plain']), dataBatch(1, 'a'), dataBatch(2, 'b'))
+  assert.deepEqual(gauges(), [2, 1])
+  const [before, seconds, after] = [
+    producers.oldestTransactionAgeMs!,
+    ages(),
+    producers.oldestTransactionAgeMs!,
+  ]
+  assert.ok(seconds.every((age) => age >= before / 1000 && age <= after / 1000))
+  await append(markerBatch(1, true))
+  assert.deepEqual(gauges(), [1, 2])
+  await append(markerBatch(2, false))
+  assert.deepEqual([...gauges(), ...ages()], [0, 5, 0, 0])
 })

@@ -110,7 +110,14 @@ function readWithin(
   if (fetchOffset >= stableEnd) return answer(records, undefined)
   const { currentLeaderEpoch, maxBytes, minOneBatch } = request
   // A spread would take as long as the rest of a fetch from memory.
-  return readBatches(records, { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, maxBytes, minOneBatch, stableEnd })
+  return readBatches(records, {
+    fetchOffset,
+    currentLeaderEpoch,
+    lastFetchedEpoch,
+    maxBytes,
+    minOneBatch,
+    stableEnd,
+  })
 }
 
 /** The client waits as at the end of the log, and the partition's listeners are woken when the load is done. */

@@ -8,6 +8,7 @@ import type { InstallRequest, SnapshotPart } from '../raft/messages.ts'
 import { SNAPSHOT_BYTES_MAX } from './group-codec.ts'
 import { at } from './testing/fake-log.ts'
 import { LoneGroup } from './testing/lone-group.ts'
+import { TRANSACTIONAL_SNAPSHOT_VERSION } from './transaction-level.ts'
 
 /** What is settled goes on, and what comes of it. */
 async function turn(): Promise<void> {
@@ -289,6 +290,20 @@ test('where the bytes of the leader begin above its log start, a build that know
   const message = group.takeSent().find(({ to }) => to === 3)?.message
   assert.ok(message?.kind === 'install')
   assert.deepEqual([message.logStart, message.begin, message.keep], [4, 7, at(1, 7)])
+})
+
+test('a snapshot with transactions is withheld from an earlier build until that is upgraded', async () => {
+  const group = leading()
+  const withTransactions = snapshot(8)
+  withTransactions.bytes[0] = TRANSACTIONAL_SNAPSHOT_VERSION
+  group.log.saved.push(withTransactions)
+  group.knows.set(3, Level.TRANSACTIONS - 1)
+  assert.deepEqual(await pumped(group), [])
+  group.knows.clear()
+  group.tick()
+  assert.deepEqual(await pumped(group), ['append'])
+  hasNothing(group)
+  assert.deepEqual(await pumped(group), ['8: 0 + 4 of 4'])
 })
 
 test('a log that begins at 0 has nothing below it: no snapshot is looked for', () => {

@@ -6,7 +6,7 @@ import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import { Level } from '../base/format-level.ts'
 import { stampBatch } from '../records/batch-header.ts'
 import { buildMarker } from '../records/markers.ts'
-import { at } from './testing/fake-log.ts'
+import { at, oneRecord } from './testing/fake-log.ts'
 import { LoneGroup } from './testing/lone-group.ts'
 import { TRANSACTIONAL_SNAPSHOT_VERSION } from './transaction-level.ts'
 
@@ -33,6 +33,17 @@ test('a directory below the level defers them', () => {
     ])
     assert.equal(group.takeKinds().includes('deferred to 2'), level < Level.TRANSACTIONS)
   }
+})
+
+test('a follower whose disk is full takes markers from its reserve, but no records with them', () => {
+  const group = new LoneGroup()
+  group.admits = (_bytes, priority) => priority !== 'records'
+  const batch = marker()
+  stampBatch(batch, 0, asOffset(6), term)
+  group.append({}, [batch, oneRecord(2, 7)])
+  assert.deepEqual([group.takeKinds(), group.log.end.offset], [['deferred to 2'], 6])
+  group.append({}, [batch])
+  assert.equal(group.log.end.offset, 7)
 })
 
 test('a leader does not send them to an earlier build', () => {

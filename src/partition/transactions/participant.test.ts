@@ -68,7 +68,11 @@ test('the retries of an uncommitted marker wait for it, but a new coordinator wr
     void ended.then((error) => results.push(error))
   }
   assert.equal(log.logEnd.offset, 3)
-  for (const [offset, answered] of [[1, 0], [2, 3], [3, 5]] as const) {
+  for (const [offset, answered] of [
+    [1, 0],
+    [2, 3],
+    [3, 5],
+  ] as const) {
     log.commit(asOffset(offset))
     await new Promise((resolve) => setImmediate(resolve))
     assert.deepEqual(results, Array(answered).fill(NONE))

@@ -51,7 +51,7 @@ export class LoneGroup {
   deadlineMs = Infinity
   /** What the node answers. */
   readonly up = new Set<number>()
-  admits: (bytes: number) => boolean = () => true
+  admits: GroupNode['store']['admits'] = () => true
   takes: (lane: Lane) => boolean = () => true
   confirms: () => Promise<boolean> = () => Promise.resolve(true)
   /** What a listener wants to keep before a log start moves on. */
@@ -228,7 +228,7 @@ export class LoneGroup {
     return {
       nodeId: asNodeId(1),
       store: {
-        admits: (bytes) => this.admits(bytes),
+        admits: (bytes, priority) => this.admits(bytes, priority),
         flush: () => new Promise<void>((resolve) => this.#flushes.push(resolve)),
         level: this.level,
       },

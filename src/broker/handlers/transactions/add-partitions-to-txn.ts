@@ -40,7 +40,8 @@ export class AddPartitionsToTxnHandler implements ApiHandler<Request, Response> 
       context.version >= BATCHED_SINCE &&
       allowsOnCluster(quietly(this.#services.authorizer), context, AclOperation.clusterAction)
     const asked = transactionsOf(context, request)
-    if (asked.length > TRANSACTIONS_MAX) return this.failed(request, ErrorCode.INVALID_REQUEST, context)
+    if (asked.length > TRANSACTIONS_MAX)
+      return this.failed(request, ErrorCode.INVALID_REQUEST, context)
     const errors = await Promise.all(asked.map((one) => this.#handleOne(context, one, isBroker)))
     return responseOf(context, asked, errors)
   }

@@ -75,7 +75,13 @@ export class ListTransactionsHandler implements ApiHandler<Request, Response> {
     const ids = listed.map(({ transactionalId }) => transactionalId)
     const longest = ids.reduce((most, { length }) => Math.max(most, length), 0)
     if ((await this.#matcher.problemOf(pattern, longest)) !== undefined) return undefined
-    const matched = new Set(await this.#matcher.matching(pattern, () => ids, () => true))
+    const matched = new Set(
+      await this.#matcher.matching(
+        pattern,
+        () => ids,
+        () => true,
+      ),
+    )
     return listed.filter(({ transactionalId }) => matched.has(transactionalId))
   }
 
