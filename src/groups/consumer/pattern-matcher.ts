@@ -1,5 +1,5 @@
-// Matches clients' patterns against topic names or transactional ids, in RE2 syntax as in Kafka. JavaScript's RegExp backtracks, so one pattern could stall
-// the node; RE2 takes time proportional to the name's length times the pattern's size, which is bounded here.
+// Matches clients' patterns against topic names or transactional ids, in RE2 syntax as in Kafka. JavaScript's RegExp backtracks, so
+// one pattern could stall the node; RE2 takes time proportional to the name's length times the pattern's size, which is bounded here.
 
 import type * as re2js from 're2js'
 import type { Env } from '../../env/env.ts'

@@ -27,8 +27,8 @@ export class AddPartitionsToTxnHandler implements ApiHandler<Request, Response> 
   readonly notes =
     'Kafka reserves versions 4 and 5 for brokers and requires ClusterAction. Chronik also accepts them with the ACLs of ' +
     'the earlier versions, Write on the transactional id and on the topics, because some clients send the highest ' +
-    'version. A request may name 100 transactions. While the previous transaction completes, the request waits up to 2 s before it fails with ' +
-    'CONCURRENT_TRANSACTIONS.'
+    'version. A request may name 100 transactions. While the previous transaction completes, the request waits up to ' +
+    '2 s before it fails with CONCURRENT_TRANSACTIONS.'
   readonly #services: Needed
 
   constructor(services: Needed) {
