@@ -7,6 +7,7 @@ export interface ClientRow {
 }
 
 const library = 'produce and consume with every codec, groups, offsets, admin'
+const withTransactions = `${library}, transactions`
 
 export const clients: readonly ClientRow[] = [
   {
@@ -17,12 +18,12 @@ export const clients: readonly ClientRow[] = [
   {
     name: 'confluent-kafka for Python',
     version: '1.7.0 (librdkafka 2.0.2)',
-    runs: library,
+    runs: withTransactions,
   },
   { name: 'kafka-python', version: '2.0.2', runs: library },
-  { name: 'kafkajs', version: '2.2.4', runs: library },
-  { name: '@platformatic/kafka', version: '2.12.1', runs: library },
-  { name: 'Java kafka-clients', version: '4.4.0', runs: library },
+  { name: 'kafkajs', version: '2.2.4', runs: withTransactions },
+  { name: '@platformatic/kafka', version: '2.12.1', runs: withTransactions },
+  { name: 'Java kafka-clients', version: '4.4.0', runs: withTransactions },
   {
     name: "Kafka's own tools",
     version: '4.4.0',

@@ -294,18 +294,45 @@ def groups_listed(topic):
         member.leave()
 
 
-def transactional(topic):
-    """Transactions work, or the producer hears at once, and finally, that there are none."""
-    client = Producer({"bootstrap.servers": BOOTSTRAP, "transactional.id": topic})
+def transactional_producer(transactional_id):
+    client = producer(transactional_id=transactional_id)
+    client.init_transactions(30)
+    return client
+
+
+def begin(client, topic, value):
+    client.begin_transaction()
+    send_all(client, [{"topic": topic, "partition": 0, "value": value}])
+
+
+def transactions_commit_and_abort(topic):
+    client, member = transactional_producer(topic), consumer(topic)
+    begin(client, topic, b"first")
+    client.send_offsets_to_transaction([TopicPartition(topic, 0, 1)], member.consumer_group_metadata(), 30)
+    client.commit_transaction(30)
+    begin(client, topic, b"aborted")
+    client.send_offsets_to_transaction([TopicPartition(topic, 0, 2)], member.consumer_group_metadata(), 30)
+    client.abort_transaction(30)
+    begin(client, topic, b"last")
+    client.commit_transaction(30)
+    equal([m.value() for m in read_from(topic, 0, 0, 2)], [b"first", b"last"], "committed records")
+    equal(member.committed([TopicPartition(topic, 0)], 30)[0].offset, 1, "the committed offset")
+    member.close()
+
+
+def transactions_fencing(topic):
+    zombie = transactional_producer(topic)
+    begin(zombie, topic, b"zombie")
+    successor = transactional_producer(topic)
     try:
-        client.init_transactions(15)
+        zombie.commit_transaction(30)
+        check(False, "a fenced producer committed")
     except KafkaException as refused:
         error = refused.args[0]
-        check(error.fatal() and "no transactions yet" in error.str(), str(error))
-        return
-    client.begin_transaction()
-    client.produce(topic, b"x")
-    client.commit_transaction(15)
+        check(error.fatal() and error.code() == KafkaError._FENCED, str(error))
+    begin(successor, topic, b"successor")
+    successor.commit_transaction(30)
+    equal(read_from(topic, 0, 0, 1)[0].value(), b"successor", "the first committed record")
 
 
 SCENARIOS = {
@@ -318,7 +345,8 @@ SCENARIOS = {
         auto_creation_and_unknown_topics,
         seek_and_offset_reset,
         groups_listed,
-        transactional,
+        transactions_commit_and_abort,
+        transactions_fencing,
     )
 }
 

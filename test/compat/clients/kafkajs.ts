@@ -5,6 +5,7 @@ import type { Consumer, Message } from 'kafkajs'
 import { check, Digest, equal, readRecords, Received, serve } from './host.ts'
 import type { Request } from './host.ts'
 import { registerCodecs } from './kafkajs-codecs.ts'
+import { transactionScenarios } from './kafkajs-transactions.ts'
 
 const { CompressionTypes, ConfigResourceTypes, Kafka, logLevel } = kafkajs
 registerCodecs()
@@ -278,6 +279,8 @@ const scenarios: Record<string, (topic: string) => Promise<void>> = {
       check(bad !== 'none', 'an invalid topic name is refused')
     })
   },
+
+  ...transactionScenarios({ kafka, withAdmin, readAll }),
 
   auto_creation: async (topic) => {
     const [metadata] = await send(topic, [{ value: 'first' }])

@@ -4,6 +4,7 @@ import { Admin, Consumer, Producer } from '@platformatic/kafka'
 import type { MessagesStream, MessageToProduce } from '@platformatic/kafka'
 import { check, Digest, equal, readRecords, Received, serve } from './host.ts'
 import type { Request } from './host.ts'
+import { transactionScenarios } from './platformatic-transactions.ts'
 
 const base = {
   clientId: 'compat-platformatic',
@@ -287,6 +288,8 @@ const scenarios: Record<string, (topic: string) => Promise<void>> = {
         `partition size ${String(partition?.partitionSize)}`,
       )
     }),
+
+  ...transactionScenarios({ base, withAdmin, readAll }),
 
   auto_creation: async (topic) => {
     await send([{ topic, value: Buffer.from('first') }], true)

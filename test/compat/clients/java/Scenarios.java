@@ -31,7 +31,6 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.GroupState;
-import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.acl.AclBindingFilter;
 import org.apache.kafka.common.config.ConfigResource;
@@ -66,7 +65,7 @@ final class Scenarios {
         all.put("admin_delete_groups", Scenarios::deleteGroups);
         all.put("admin_delete_group_offsets", Scenarios::deleteGroupOffsets);
         all.put("admin_what_consoles_ask", Scenarios::whatConsolesAsk);
-        all.put("producer_transactional", Scenarios::transactional);
+        TransactionScenarios.addTo(all);
         all.put("producer_idempotent_order", Scenarios::idempotentOrder);
         all.put("keys_headers_nulls", Scenarios::keysHeadersNulls);
         all.put("consumer_offsets_and_seeks", Scenarios::consumerOffsets);
@@ -305,25 +304,10 @@ final class Scenarios {
             Checks.fails(SecurityDisabledException.class, () -> admin.describeAcls(AclBindingFilter.ANY).values().get(), "describing ACLs");
             Checks.equal(admin.describeClientQuotas(ClientQuotaFilter.all()).entities().get().size(), 0, "quotas");
             Checks.equal(admin.describeUserScramCredentials().all().get().size(), 0, "users");
-            Checks.equal(admin.listTransactions().all().get().size(), 0, "transactions");
+            Checks.equal(admin.listTransactions().all().get().stream().filter(one -> one.transactionalId().equals(topic)).count(), 0L, "transactions");
             Collection<ConfigResource> resources = admin.listConfigResources().all().get();
             Checks.check(resources.contains(new ConfigResource(ConfigResource.Type.TOPIC, topic)), "the topic has configs");
             Checks.check(resources.stream().anyMatch(one -> one.type() == ConfigResource.Type.BROKER), "a broker has configs");
-        }
-    }
-
-    /** Transactions work, or the producer hears at once, and finally, that there are none. */
-    private static void transactional(String topic) throws Exception {
-        try (KafkaProducer<byte[], byte[]> producer = Bulk.producer(Map.of("transactional.id", topic))) {
-            try {
-                producer.initTransactions();
-            } catch (KafkaException refused) {
-                Checks.check(refused.getMessage().contains("no transactions yet"), refused.getMessage());
-                return;
-            }
-            producer.beginTransaction();
-            producer.send(new ProducerRecord<>(topic, bytes("x")));
-            producer.commitTransaction();
         }
     }
 
