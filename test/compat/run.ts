@@ -38,6 +38,7 @@ import { shareToolsSuite } from './suites/share-tools.ts'
 import { storeSuites } from './suites/stores.ts'
 import { tieringSuite } from './suites/tiering.ts'
 import { toolsSuite } from './suites/tools.ts'
+import { transactionsSuite } from './suites/transactions.ts'
 
 const suites: readonly Suite[] = [
   kcatSuite,
@@ -45,6 +46,7 @@ const suites: readonly Suite[] = [
   toolsSuite,
   shareToolsSuite,
   groupsSuite,
+  transactionsSuite,
   compactionSuite,
   packagesSuite,
   prometheusSuite,

@@ -1,4 +1,5 @@
-// Copies a topic, with checkpoints: first with an exactly-once sink, which must fail, then at least once until it is killed.
+// Copies a topic, with checkpoints: first with an exactly-once sink and Flink's default transaction timeout, which must be refused,
+// then at least once until it is killed.
 // Arguments: bootstrap, input topic (also the group), output topic.
 
 import org.apache.flink.api.common.eventtime.WatermarkStrategy;

@@ -1,5 +1,5 @@
 // Counts the values of a topic, through a repartition topic and a state store with a changelog, until it is killed.
-// Arguments: bootstrap, input topic, output topic, processing.guarantee, state directory.
+// Arguments: bootstrap, input topic, output topic, state directory.
 
 import java.util.Properties;
 import org.apache.kafka.common.serialization.Serdes;
@@ -10,9 +10,8 @@ public class StreamsCount {
   public static void main(String[] args) throws Exception {
     var config = new Properties();
     config.put("bootstrap.servers", args[0]);
-    config.put("application.id", args[1] + "-" + args[3]);
-    config.put("processing.guarantee", args[3]);
-    config.put("state.dir", args[4]);
+    config.put("application.id", args[1] + "-count");
+    config.put("state.dir", args[3]);
     config.put("commit.interval.ms", "500");
     config.put("default.key.serde", Serdes.StringSerde.class);
     config.put("default.value.serde", Serdes.StringSerde.class);

@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { cacheDirectory, mavenJars } from '../install.ts'
 
-const kafka = (name: string): string => `org.apache.kafka:${name}:4.3.0`
+const kafka = (name: string): string => `org.apache.kafka:${name}:4.4.0`
 const flink = (name: string): string => `org.apache.flink:${name}:2.2.0`
 const debezium = (name: string): string => `io.debezium:${name}:3.7.1.Final`
 const spark = (name: string): string => `org.apache.spark:${name}_2.13:4.0.0`
@@ -13,7 +13,8 @@ const spark = (name: string): string => `org.apache.spark:${name}_2.13:4.0.0`
 /** Maven coordinates. docs/ecosystem.md names these versions. */
 const libraries = {
   kafka: [
-    ...['kafka-clients', 'kafka-streams', 'connect-runtime', 'connect-file'].map(kafka),
+    ...['kafka-clients', 'kafka-streams', 'connect-runtime'].map(kafka),
+    'org.apache.kafka:connect-file:4.3.0',
     'org.apache.logging.log4j:log4j-slf4j-impl:2.25.1',
     'org.apache.logging.log4j:log4j-core:2.25.1',
   ],
@@ -21,6 +22,11 @@ const libraries = {
     ...['flink-clients', 'flink-streaming-java', 'flink-connector-base'].map(flink),
     'org.apache.flink:flink-connector-kafka:5.0.0-2.2',
     'org.slf4j:slf4j-simple:1.7.36',
+  ],
+  spring: [
+    kafka('kafka-clients'),
+    'org.springframework.kafka:spring-kafka:4.2.0',
+    'org.slf4j:slf4j-simple:2.0.17',
   ],
   debezium: ['debezium-embedded', 'debezium-connector-postgres'].map(debezium),
   spark: ['spark-sql', 'spark-sql-kafka-0-10'].map(spark),

@@ -1,8 +1,22 @@
-// Frameworks that are built on Kafka, each with a few records and one JVM at a time. docs/ecosystem.md reports what runs here.
+// Frameworks that are built on Kafka: at least once with a few records on one node, and exactly once on three nodes under kills.
+// docs/ecosystem.md reports what runs here.
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { check, equal } from '../clients/host.ts'
+import { equal } from '../clients/host.ts'
+import {
+  CONNECT_MAIN,
+  createConnector,
+  untilHealthy,
+  workerProperties,
+} from '../ecosystem/connect.ts'
+import {
+  connectPipeline,
+  flinkPipeline,
+  springPipeline,
+  streamsPipeline,
+} from '../ecosystem/pipelines.ts'
+import { KILL_RUN_TIMEOUT_MS, runUnderKills } from '../exactly-once/kill-run.ts'
 import { startPostgres } from '../ecosystem/postgres.ts'
 import { javaProgram } from '../ecosystem/java.ts'
 import type { Program } from '../program.ts'
@@ -16,22 +30,37 @@ export const ecosystemSuite: Suite = {
   name: 'ecosystem',
   needs: ['kcat'],
   async tests(context) {
-    // Kafka has transactions, so the exactly-once modes would not fail there.
-    if (context.server.kind !== 'chronik') return []
     const missing = await provideJava()
     if (missing !== undefined) throw new Error(missing)
     const tests = {
-      'Streams counts, restores its state after a kill, and fails with exactly_once_v2': streams,
+      'Streams counts at least once, and restores its state after a kill': streams,
       'Connect copies a file in distributed mode': connect,
-      'Flink fails with EXACTLY_ONCE, copies with AT_LEAST_ONCE and commits offsets': flink,
+      'Flink is told that its default transaction timeout is too long, and copies at least once':
+        flink,
       'Debezium captures a snapshot and changes, and stores its offsets': debezium,
       'Spark copies a topic with Structured Streaming': spark,
     }
-    return Object.entries(tests).map(([name, test]) => ({
-      name,
-      timeoutMs,
-      run: () => test(context),
-    }))
+    const pipelines = {
+      'Streams counts words': streamsPipeline,
+      'Connect reads a file': connectPipeline,
+      'Flink restores checkpoints and copies': flinkPipeline,
+      'Spring Kafka copies': springPipeline,
+    }
+    return [
+      ...Object.entries(tests).map(([name, test]) => ({
+        name,
+        timeoutMs,
+        run: () => test(context),
+      })),
+      // These start Chronik nodes of their own.
+      ...Object.entries(context.server.kind === 'chronik' ? pipelines : {}).map(
+        ([name, pipeline]) => ({
+          name: `${name} exactly once under kills`,
+          timeoutMs: KILL_RUN_TIMEOUT_MS,
+          run: async () => runUnderKills(context, await pipeline(context)),
+        }),
+      ),
+    ]
   },
 }
 
@@ -66,17 +95,17 @@ function committed(context: Context, program: Program, groupId: string, topic: s
 async function streams(context: Context): Promise<void> {
   const [input, output] = await topics(context)
   const java = await javaProgram(context, 'kafka', 'StreamsCount')
-  const start = (guarantee: string, state: string) =>
-    java(context.server.bootstrap, input, output, guarantee, path.join(context.directory, state))
+  const start = (state: string) =>
+    java(context.server.bootstrap, input, output, path.join(context.directory, state))
   const counted = (program: Program, counts: string[]) =>
     program.until(counts.join(), async () => {
       const found = await values(context, output)
       return counts.every((count) => found.includes(count))
     })
 
-  const first = start('at_least_once', 'state-1')
+  const first = start('state-1')
   await counted(first, ['0=2', '1=2', '2=2'])
-  const groupId = `${input}-at_least_once`
+  const groupId = `${input}-count`
   await committed(context, first, groupId, input)
   // Otherwise the next instance may count records twice, as at-least-once allows.
   await context.withAdmin((admin) =>
@@ -88,60 +117,27 @@ async function streams(context: Context): Promise<void> {
   await first.stop()
 
   await context.send(input, 1, 0, 3)
-  const second = start('at_least_once', 'state-2')
+  const second = start('state-2')
   await counted(second, ['0=3', '1=3', '2=3'])
   await second.stop()
-
-  const exactlyOnce = start('exactly_once_v2', 'state-3')
-  await exactlyOnce.prints(/Exception.*no transactions/)
-  await exactlyOnce.stop()
 }
 
 async function connect(context: Context): Promise<void> {
   const file = (name: string): string => path.join(context.directory, name)
   const topic = context.topic('lines')
   const url = `http://127.0.0.1:${await context.freePorts(1)}`
-  const properties = [
-    `bootstrap.servers=${context.server.bootstrap}`,
-    `group.id=${topic}`,
-    `listeners=${url}`,
-    'plugin.discovery=service_load',
-    'offset.flush.interval.ms=1000',
-    ...['key', 'value'].map(
-      (part) => `${part}.converter=org.apache.kafka.connect.storage.StringConverter`,
-    ),
-    ...['offset', 'config', 'status'].flatMap((name) => [
-      `${name}.storage.topic=${topic}-${name}`,
-      `${name}.storage.replication.factor=1`,
-    ]),
-  ]
-  writeFileSync(file('worker.properties'), properties.join('\n'))
+  const options = { bootstrap: context.server.bootstrap, groupId: topic, url, replicationFactor: 1 }
+  writeFileSync(file('worker.properties'), workerProperties(options))
   writeFileSync(file('in.txt'), 'a\nb\nc\n')
   await context.createTopics({ topic })
-  const java = await javaProgram(
-    context,
-    'kafka',
-    'org.apache.kafka.connect.cli.ConnectDistributed',
-  )
+  const java = await javaProgram(context, 'kafka', CONNECT_MAIN)
   const worker = java(file('worker.properties'))
-  const isHealthy = () =>
-    fetch(`${url}/health`).then(
-      ({ ok }) => ok,
-      () => false,
-    )
-  await worker.until('the REST API', isHealthy)
+  await untilHealthy(worker, url)
   const connectors = {
     source: { 'connector.class': 'FileStreamSource', file: file('in.txt'), topic },
     sink: { 'connector.class': 'FileStreamSink', file: file('out.txt'), topics: topic },
   }
-  for (const [name, config] of Object.entries(connectors)) {
-    const response = await fetch(`${url}/connectors/${name}/config`, {
-      method: 'PUT',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify(config),
-    })
-    check(response.ok, `creating the ${name}: ${await response.text()}`)
-  }
+  for (const [name, config] of Object.entries(connectors)) await createConnector(url, name, config)
   await worker.until(
     'the lines in the sink',
     () => existsSync(file('out.txt')) && readFileSync(file('out.txt'), 'utf8') === 'a\nb\nc\n',
@@ -157,7 +153,7 @@ async function flink(context: Context): Promise<void> {
   const [input, output] = await topics(context)
   const java = await javaProgram(context, 'flink', 'FlinkCopy')
   const job = java(context.server.bootstrap, input, output)
-  await job.prints(/EXACTLY_ONCE failed.*no transactions/)
+  await job.prints(/EXACTLY_ONCE failed.*timeout is larger.*transaction\.max\.timeout\.ms/)
   await copied(context, job, output)
   await committed(context, job, input, input)
   await job.stop()

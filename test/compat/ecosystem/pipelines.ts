@@ -1,0 +1,92 @@
+// The exactly-once modes of the frameworks, as pipelines for `runUnderKills`.
+
+import { globSync, writeFileSync } from 'node:fs'
+import path from 'node:path'
+import { check } from '../clients/host.ts'
+import type { Pipeline } from '../exactly-once/kill-run.ts'
+import { wordCounts } from '../exactly-once/lines.ts'
+import type { Context } from '../suite.ts'
+import { CONNECT_MAIN, createConnector, untilHealthy, workerProperties } from './connect.ts'
+import { javaProgram } from './java.ts'
+
+export async function streamsPipeline(context: Context): Promise<Pipeline> {
+  const java = await javaProgram(context, 'kafka', 'StreamsWordCount')
+  return {
+    name: 'streams',
+    kills: 30,
+    instances: 2,
+    partitions: 2,
+    start: ({ bootstrap, input, output, directory }, instance) =>
+      java(bootstrap, input, output, path.join(directory, `state-${instance}`)),
+    expected: wordCounts,
+  }
+}
+
+export async function connectPipeline(context: Context): Promise<Pipeline> {
+  const java = await javaProgram(context, 'kafka', CONNECT_MAIN)
+  const instances = 2
+  const firstPort = await context.freePorts(instances)
+  const urlOf = (instance: number): string => `http://127.0.0.1:${firstPort + instance}`
+  return {
+    name: 'connect',
+    kills: 6,
+    instances,
+    // The file source writes no keys, so only one partition keeps the order.
+    partitions: 1,
+    readsFile: true,
+    start({ bootstrap, directory }, instance) {
+      const file = path.join(directory, `worker-${instance}.properties`)
+      const worker = { bootstrap, groupId: 'connect', url: urlOf(instance), replicationFactor: 3 }
+      const more = ['exactly.once.source.support=enabled', 'scheduled.rebalance.max.delay.ms=0']
+      writeFileSync(file, workerProperties(worker, ...more))
+      return java(file)
+    },
+    async configure({ input, output }, workers) {
+      await Promise.all(workers.map((worker, instance) => untilHealthy(worker, urlOf(instance))))
+      await createConnector(urlOf(0), 'source', {
+        'connector.class': 'FileStreamSource',
+        'exactly.once.support': 'required',
+        'transaction.boundary': 'interval',
+        file: input,
+        topic: output,
+      })
+    },
+  }
+}
+
+export async function flinkPipeline(context: Context): Promise<Pipeline> {
+  const java = await javaProgram(context, 'flink', 'FlinkExactlyOnce')
+  let starts = 0
+  return {
+    name: 'flink',
+    kills: 6,
+    instances: 1,
+    partitions: 2,
+    start({ bootstrap, input, output, directory }) {
+      const checkpoints = path.join(directory, 'checkpoints')
+      if (starts++ === 0) return java(bootstrap, input, output, checkpoints)
+      return java(bootstrap, input, output, checkpoints, latestCheckpoint(checkpoints))
+    },
+  }
+}
+
+/** Each job has a directory of its own, and continues the numbers of the checkpoint that it restored. */
+function latestCheckpoint(directory: string): string {
+  const numberOf = (file: string): number => Number(/chk-(\d+)\/_metadata$/.exec(file)?.[1])
+  const complete = globSync(path.join(directory, '*/chk-*/_metadata'))
+  const [latest] = complete.sort((a, b) => numberOf(b) - numberOf(a))
+  check(latest !== undefined, `no checkpoint in ${directory}`)
+  return path.dirname(latest)
+}
+
+export async function springPipeline(context: Context): Promise<Pipeline> {
+  const java = await javaProgram(context, 'spring', 'SpringCopy')
+  return {
+    name: 'spring',
+    kills: 6,
+    instances: 2,
+    partitions: 4,
+    start: ({ bootstrap, input, output }, instance) =>
+      java(bootstrap, input, output, `copy-${instance}-`),
+  }
+}

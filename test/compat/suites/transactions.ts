@@ -1,0 +1,90 @@
+// Read-process-write pipelines of unmodified clients, on three nodes, under SIGKILL of nodes and clients. The suites of the single
+// clients test commit, abort and fencing, and the suite `ecosystem` has the frameworks.
+
+import { readdirSync } from 'node:fs'
+import path from 'node:path'
+import { KILL_RUN_TIMEOUT_MS, type Pipeline, runUnderKills } from '../exactly-once/kill-run.ts'
+import { buildGoProgram, builtFrom, javaClasses, kafkaLibraries } from '../install.ts'
+import { Program } from '../program.ts'
+import type { Context, Suite } from '../suite.ts'
+
+const source = (name: string): string => path.join(import.meta.dirname, '../exactly-once', name)
+const SHAPE = { kills: 6, instances: 2, partitions: 4 }
+
+export const transactionsSuite: Suite = {
+  name: 'transactions',
+  needs: ['kcat', 'confluent', 'java'],
+  tests(context) {
+    if (context.server.kind !== 'chronik') return []
+    const pipelines = {
+      "Kafka's TransactionalMessageCopier": copier,
+      librdkafka: confluent,
+      'franz-go': franzGo,
+      kafkajs,
+    }
+    return Object.entries(pipelines).map(([name, pipeline]) => ({
+      name: `${name} copies exactly once under kills`,
+      timeoutMs: KILL_RUN_TIMEOUT_MS,
+      run: async () => runUnderKills(context, await pipeline(context)),
+    }))
+  },
+}
+
+function copier(context: Context): Pipeline {
+  const jvm = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xmx256m']
+  const classPath = ['-cp', `${javaClasses()}:${path.join(kafkaLibraries, '*')}`]
+  return {
+    ...SHAPE,
+    name: 'copier',
+    partitions: SHAPE.instances,
+    start: ({ bootstrap, input, output }, instance) =>
+      new Program(context, 'java', [
+        ...[...jvm, ...classPath, 'RepeatedCopier', '--broker-list', bootstrap],
+        ...['--input-topic', input, '--input-partition', String(instance)],
+        ...['--output-topic', output, '--consumer-group', 'copy', '--use-group-metadata'],
+        ...['--transactional-id', `copy-${instance}`, '--transaction-timeout', '20000'],
+        ...['--transaction-size', '20', '--enable-random-aborts'],
+      ]),
+  }
+}
+
+function confluent(context: Context): Pipeline {
+  const script = source('confluent-copy.py')
+  return {
+    ...SHAPE,
+    name: 'confluent',
+    start: ({ bootstrap, input, output }, instance) =>
+      new Program(context, '/usr/bin/python3', [
+        script,
+        bootstrap,
+        input,
+        output,
+        `copy-${instance}`,
+      ]),
+  }
+}
+
+async function franzGo(context: Context): Promise<Pipeline> {
+  const directory = source('franz-go')
+  const files = readdirSync(directory).map((name) => path.join(directory, name))
+  const program = builtFrom('franz-go-copy', files.sort())
+  const failure = await buildGoProgram(directory, program)
+  if (failure !== undefined) throw new Error(failure)
+  return {
+    ...SHAPE,
+    name: 'franz-go',
+    start: ({ bootstrap, input, output }, instance) =>
+      new Program(context, program, [bootstrap, input, output, `copy-${instance}`]),
+  }
+}
+
+function kafkajs(context: Context): Pipeline {
+  return {
+    ...SHAPE,
+    name: 'kafkajs',
+    instances: 1,
+    exitsOnErrors: true,
+    start: ({ bootstrap, input, output }) =>
+      new Program(context, process.execPath, [source('kafkajs-copy.ts'), bootstrap, input, output]),
+  }
+}
