@@ -2,7 +2,7 @@
 
 import type { TransactionRow } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
-import { duration, many } from '../words/format.ts'
+import { duration } from '../words/format.ts'
 import { visibleName } from '../words/visible.ts'
 import { FormDialog } from './dialog.tsx'
 
@@ -11,7 +11,7 @@ export function AbortTransaction(props: {
   readonly onDone: () => void
   readonly onClose: () => void
 }) {
-  const { transactionalId, startTimeMs, partitions, openMs, timeoutMs } = props.transaction
+  const { transactionalId, startTimeMs, openMs, timeoutMs } = props.transaction
   const { api, done } = useApp()
   const name = visibleName(transactionalId)
   const act = async (): Promise<void> => {
@@ -32,9 +32,8 @@ export function AbortTransaction(props: {
       onClose={props.onClose}
     >
       <p>
-        Its messages in {many(partitions, 'partition')} and the consumer offsets that it carries are
-        discarded. Consumers with <code>read_committed</code> skip them and continue. This cannot be
-        undone.
+        Its messages in every partition and the consumer offsets that it carries are discarded.
+        Consumers with <code>read_committed</code> skip them and continue. This cannot be undone.
       </p>
       <p>
         The producer is fenced: if it is still running, it gets a fatal error and must be restarted.

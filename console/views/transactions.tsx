@@ -15,6 +15,8 @@ import { Transaction } from './transaction.tsx'
 import type { ViewProps } from './views.ts'
 
 const AGAIN_MS = 5000
+/** Each request makes the coordinators list every id that is in scope. */
+const AGAIN_ALL_MS = 30_000
 const ROWS_MAX = 500
 
 const SCOPES = [
@@ -45,7 +47,7 @@ function List(props: { readonly scope: (typeof SCOPES)[number]; readonly search:
   const page = useAnswer(
     `transactions ${scope.name} ${search}`,
     (api, signal) => api.get('/transactions', { ...scope.filter, search, limit: ROWS_MAX }, signal),
-    AGAIN_MS,
+    scope.name === 'all' ? AGAIN_ALL_MS : AGAIN_MS,
   )
   const [aborting, setAborting] = useState<TransactionRow | undefined>(undefined)
   const none = search === '' ? scope.none : 'No transactional ID matches'

@@ -267,11 +267,12 @@ export async function askNode<T>(
   { kafka }: Here,
   nodeId: number,
   ask: (connection: BrokerConnection) => Promise<T>,
+  timeoutMs = ASK_MS_MAX,
 ): Promise<T | undefined> {
   const address = kafka.addressOf(nodeId)
   if (address === undefined) return undefined
   const { cluster } = kafka
-  return within(cluster.env.timers, ASK_MS_MAX, cluster.connectionTo(address).then(ask))
+  return within(cluster.env.timers, timeoutMs, cluster.connectionTo(address).then(ask))
 }
 
 function within<T>(timers: Timers, ms: number, asked: Promise<T>): Promise<T | undefined> {

@@ -21,6 +21,8 @@ export interface TransactionFilter {
   readonly durationFilter?: number
 }
 
+/** ListTransactions has no pages, and a node may coordinate a million ids. */
+const LIST_MS_MAX = 10_000
 const IDS_PER_REQUEST = 100
 /** In steps of `Turns`. */
 const STEPS_PER_ID = 0.1
@@ -39,13 +41,17 @@ export async function listTransactionalIds(
   const turns = new Turns(here.timers)
   const lists = await Promise.all(
     here.admin.view().nodes.map(async ({ nodeId }) => {
-      const list = await askNode(here, nodeId, (connection) =>
-        whileLeading(connection, nodeId, TRANSACTIONS_TOPIC, async () => {
-          const request = { stateFilters: [], producerIdFilters: [], ...filter }
-          const response = await connection.request(listTransactions, () => request)
-          throwIfError(response.errorCode, `transactions of node ${nodeId}`)
-          return response.transactionStates
-        }),
+      const list = await askNode(
+        here,
+        nodeId,
+        (connection) =>
+          whileLeading(connection, nodeId, TRANSACTIONS_TOPIC, async () => {
+            const request = { stateFilters: [], producerIdFilters: [], ...filter }
+            const response = await connection.request(listTransactions, () => request)
+            throwIfError(response.errorCode, `transactions of node ${nodeId}`)
+            return response.transactionStates
+          }),
+        LIST_MS_MAX,
       )
       for (const { transactionalId } of list?.value ?? []) {
         await turns.take(STEPS_PER_ID)
