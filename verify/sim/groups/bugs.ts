@@ -21,6 +21,7 @@ const OF_CONSUMERS: readonly Bug[] = [
   {
     name: 'fenced-member-commits',
     what: 'a member that was removed from a consumer group can still commit offsets',
+    nodes: 1,
     plant: () => replace(ConsumerGroup.prototype, 'checkCommit', () => ErrorCode.NONE),
   },
   {

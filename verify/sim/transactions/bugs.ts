@@ -3,6 +3,7 @@
 import { asOffset, type Offset } from '../../../src/base/brand.ts'
 import { ShardOffsets } from '../../../src/groups/shard-offsets.ts'
 import { Partition } from '../../../src/partition/partition.ts'
+import { ProducerTracker } from '../../../src/partition/producer-tracker.ts'
 import { SequenceJudge } from '../../../src/partition/sequence-judge.ts'
 import { TransactionCleaner } from '../../../src/partition/transactions/cleaner.ts'
 import { TransactionLedger } from '../../../src/partition/transactions/ledger.ts'
@@ -71,12 +72,24 @@ const OF_READS: readonly Bug[] = [
   {
     name: 'snapshot-forgets-open',
     what: 'a replica that loads a producer snapshot knows no open transaction, and leads with that state',
-    nodes: 3,
-    needs: FAILOVERS,
+    nodes: 1,
+    needs: { faults: ['kill'] },
     plant: () =>
       replace(TransactionLedger.prototype, 'restore', (_self, original, [image]) =>
         original({ ...image, open: [] }),
       ),
+  },
+  {
+    name: 'new-leader-forgets-open',
+    what: 'a new leader answers as if no transaction were open',
+    nodes: 3,
+    needs: FAILOVERS,
+    plant: () =>
+      replace(ProducerTracker.prototype, 'onRoleChanged', (self, original) => {
+        const { ledger } = self.state
+        ledger.restore({ ...ledger.image(), open: [] })
+        original()
+      }),
   },
   {
     name: 'compaction-trusts-aborted',

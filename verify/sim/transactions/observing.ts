@@ -12,6 +12,7 @@ export const OUTPUT: Place = { topic: 'output', partition: 0 }
 /** Compacted. */
 export const TABLE: Place = { topic: 'table', partition: 0 }
 export const GROUP = 'processors'
+const CHASES_MAX = 10
 
 /** One read_committed fetch, often so small that it ends inside a transaction. */
 export async function readCommitted(
@@ -61,6 +62,18 @@ export async function readOffset(
   })
   const { committedOffset: offset, metadata } = response.topics[0]!.partitions[0]!
   return { partition: nameOf(place), offset, transaction: metadata ?? '', requireStable, sentMs }
+}
+
+/** Looks at the output as soon as the offset of a transaction that has just committed is visible. */
+export async function chaseOffset(client: Client, history: History, place: Place, transaction: string): Promise<void> {
+  for (let attempt = 0; attempt < CHASES_MAX; attempt++) {
+    const read = await readOffset(client, place, false)
+    if (read.transaction === transaction) {
+      history.offsets.push({ ...read, outputEnd: await offsetOf(client, OUTPUT, 'end') })
+      return
+    }
+    await client.sleep(attempt)
+  }
 }
 
 /** Reads anywhere, as new consumers would: at the tail, in old segments, in the bucket, and from the middle of a transaction. */

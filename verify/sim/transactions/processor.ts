@@ -5,7 +5,7 @@ import { type Client, nameOf, type Place } from '../workload/client.ts'
 import { TransactionalProducer } from '../workload/producer.ts'
 import type { WorkloadWorld } from '../workload/world.ts'
 import type { History, PlacedWrite, Transaction } from './history.ts'
-import { GROUP, INPUTS, OUTPUT, readCommitted, readOffset, TABLE } from './observing.ts'
+import { chaseOffset, GROUP, INPUTS, OUTPUT, readCommitted, readOffset, TABLE } from './observing.ts'
 
 export interface ProcessorOptions {
   readonly input: Place
@@ -125,6 +125,9 @@ class Instance {
     this.#position = txn.offset ?? position
     processor.committedOffset = Math.max(processor.committedOffset, this.#position)
     processor.lastCommitMs = beganMs
+    if (txn.offset !== undefined && client.misbehaves(0.1)) {
+      await chaseOffset(client, processor.history, processor.options.input, txn.id)
+    }
   }
 
   /** False: the transaction must be aborted. */
