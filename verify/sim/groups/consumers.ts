@@ -120,9 +120,12 @@ export class ConsumerWorkload implements Workload {
       while (!client.misbehaves(protocol === this.#protocol ? 0.02 : 0.3)) {
         await member.step()
         if (client.misbehaves(0.005)) world.crash(client.name)
-        if (!client.misbehaves(0.025)) continue
+        if (!client.misbehaves(0.04)) continue
         client.note('pauses')
-        await client.sleep(SESSION_MS + client.chance.between(-100, 700))
+        // Either the member races with its expiry, or its partitions have a new owner when it wakes up.
+        await client.sleep(
+          SESSION_MS + client.chance.pick([client.chance.between(-120, 20), 600, 800]),
+        )
         await member.commit()
       }
       client.note('leaves')

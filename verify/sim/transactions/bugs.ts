@@ -73,7 +73,7 @@ const OF_READS: readonly Bug[] = [
     name: 'snapshot-forgets-open',
     what: 'a replica that loads a producer snapshot knows no open transaction, and leads with that state',
     nodes: 1,
-    needs: { faults: ['kill'] },
+    needs: { faults: ['rolling-restart'] },
     plant: () =>
       replace(TransactionLedger.prototype, 'restore', (_self, original, [image]) =>
         original({ ...image, open: [] }),

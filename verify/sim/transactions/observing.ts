@@ -65,7 +65,12 @@ export async function readOffset(
 }
 
 /** Looks at the output as soon as the offset of a transaction that has just committed is visible. */
-export async function chaseOffset(client: Client, history: History, place: Place, transaction: string): Promise<void> {
+export async function chaseOffset(
+  client: Client,
+  history: History,
+  place: Place,
+  transaction: string,
+): Promise<void> {
   for (let attempt = 0; attempt < CHASES_MAX; attempt++) {
     const read = await readOffset(client, place, false)
     if (read.transaction === transaction) {

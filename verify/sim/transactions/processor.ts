@@ -5,7 +5,15 @@ import { type Client, nameOf, type Place } from '../workload/client.ts'
 import { TransactionalProducer } from '../workload/producer.ts'
 import type { WorkloadWorld } from '../workload/world.ts'
 import type { History, PlacedWrite, Transaction } from './history.ts'
-import { chaseOffset, GROUP, INPUTS, OUTPUT, readCommitted, readOffset, TABLE } from './observing.ts'
+import {
+  chaseOffset,
+  GROUP,
+  INPUTS,
+  OUTPUT,
+  readCommitted,
+  readOffset,
+  TABLE,
+} from './observing.ts'
 
 export interface ProcessorOptions {
   readonly input: Place

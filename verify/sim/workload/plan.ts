@@ -41,6 +41,7 @@ const OF_ONE_NODE = [
   'disk-stall',
   'disk-full',
   'reset',
+  'rolling-restart',
 ] as const
 const OF_A_CLUSTER = [
   ...(['kill-leader', 'kill-leader', 'depose-leader', 'depose-leader', 'pause-leader'] as const),
