@@ -168,11 +168,15 @@ export class Reader {
     return uuidText(this.#bytes, this.#take(16))
   }
 
-  /** Malformed UTF-8 becomes U+FFFD, as in Kafka. */
+  /** Malformed UTF-8 becomes U+FFFD, as in Kafka. That takes three bytes, and the result must still fit a record or an RPC. */
   string(length: number): string {
     if (length > STRING_BYTES_MAX) this.fail(`string of ${length} bytes`)
     const at = this.#take(length)
-    return this.#bytes.toString('utf8', at, at + length)
+    const text = this.#bytes.toString('utf8', at, at + length)
+    if (3 * length > STRING_BYTES_MAX && Buffer.byteLength(text) > STRING_BYTES_MAX) {
+      this.fail(`string of ${length} bytes of malformed UTF-8`)
+    }
+    return text
   }
 
   /** Not copied: a view of the message. */
