@@ -7,6 +7,7 @@ import { listenerConfigName } from '../base/config/listener-configs.ts'
 import { usage } from '../base/failure.ts'
 import { editDistance } from '../base/nearest.ts'
 import { looksLikeName } from '../base/redaction.ts'
+import { isLenient, settleLenient } from './lenient-settings.ts'
 import { findSetting, settingByKey } from './options.ts'
 import type { Property } from './properties.ts'
 
@@ -19,6 +20,7 @@ export interface KafkaFile {
 
 /** A misspelt name is this close to a known one. */
 const TYPOS_MAX = 2
+const NO_SUCH_SETTING = 'neither Kafka 4.4 nor this node has such a setting'
 
 /** Fails (exit code 2) with what must not be left out. `name`: the file's. */
 export function fromKafka(properties: readonly Property[], name: string): KafkaFile {
@@ -43,6 +45,7 @@ export function fromKafka(properties: readonly Property[], name: string): KafkaF
     else if (findSetting(key) !== undefined) content.set(key, text)
     else leaveOut(key, text, name, notes)
   }
+  for (const [key, why] of settleLenient(content)) notes.add(key, why)
   translateNames(given, content)
   translateListeners(given, content)
   translateQuorum(given, content, name)
@@ -95,6 +98,7 @@ function leaveOut(key: string, text: string, file: string, notes: Notes): void {
     if (only === undefined) notes.add(key, why)
     return
   }
+  if (isLenient(key)) return notes.add(key, NO_SUCH_SETTING)
   const meant = [...settingByKey.keys()].find((one) => editDistance(one, key) <= TYPOS_MAX)
   if (meant !== undefined) {
     throw usage(`${file}: ${key}: there is no such setting; did you mean ${meant}?`)
@@ -105,7 +109,7 @@ function leaveOut(key: string, text: string, file: string, notes: Notes): void {
         'correct the name (docs/configuration.md lists all), or remove the line',
     )
   }
-  notes.add(key, 'neither Kafka 4.4 nor this node has such a setting')
+  notes.add(key, NO_SUCH_SETTING)
 }
 
 type Given = ReadonlyMap<string, string>
