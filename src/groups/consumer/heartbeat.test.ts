@@ -331,3 +331,35 @@ test('under churn, lost responses and failovers, no partition has two owners and
     assert.deepEqual([owned().length, (await rig.described()).groupState], [10, 'Stable'])
   }
 })
+
+test('a target that was computed from stale metadata is computed again', async () => {
+  const rig = await ConsumerRig.open()
+  const [a, b] = [rig.member('a'), rig.member('b')]
+  await rig.converge(a, b)
+  await b.beat({ memberEpoch: -1 })
+  const caughtUp = Promise.withResolvers<boolean>()
+  rig.metadataCaughtUp = () => caughtUp.promise
+  rig.topics.set('t', 2)
+  rig.topicsVersion++
+  await rig.failOver()
+  await rig.converge(a)
+  rig.topics.set('t', 4)
+  rig.topicsVersion++
+  caughtUp.resolve(true)
+  await rig.time.settle()
+  await rig.converge(a)
+  assert.equal(a.partitions, ALL)
+})
+
+test('a member that keeps changing its pattern does not pile up resolutions', async (t) => {
+  const rig = await ConsumerRig.open()
+  const held = Promise.withResolvers<string[]>()
+  const matching = t.mock.method(rig.matcher, 'matching', () => held.promise)
+  const a = rig.member('a', { subscribedTopicNames: [] })
+  for (let i = 0; i < 10; i++) await a.beat({ subscribedTopicRegex: `t|x${i}` })
+  assert.equal(matching.mock.callCount(), 2)
+  held.resolve(['t'])
+  await rig.time.settle()
+  await rig.converge(a)
+  assert.equal(a.partitions, ALL)
+})

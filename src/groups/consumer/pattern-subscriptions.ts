@@ -30,6 +30,8 @@ export class PatternSubscriptions {
   readonly #resolutions = new Map<string, Resolution>()
   /** Patterns that have lost their last subscriber, perhaps only within a batch. */
   readonly #abandoned = new Set<string>()
+  /** Resolutions that have not ended, those of abandoned patterns included. */
+  #running = 0
 
   constructor(group: ConsumerGroup) {
     this.#group = group
@@ -71,6 +73,9 @@ export class PatternSubscriptions {
     if (env.clock.monotonicMs() < (last?.notBeforeMs ?? -Infinity)) return
     // The record may be newer than this node's metadata.
     if (!isMetadataCurrent && !this.isUnresolved(pattern)) return
+    // All groups share the matcher's queue, which a member that keeps changing its pattern must not fill.
+    if (this.#running > this.#subscribers.size) return
+    this.#running++
     const resolution: Resolution = { version: undefined, notBeforeMs: Infinity }
     this.#resolutions.set(pattern, resolution)
     void this.#resolve(pattern, resolution, access)
@@ -78,7 +83,10 @@ export class PatternSubscriptions {
         const fields = { group: this.#group.groupId, error: String(error) }
         env.log.error('a subscription pattern could not be resolved', fields)
       })
-      .finally(() => (resolution.notBeforeMs = env.clock.monotonicMs() + REFRESH_INTERVAL_MS))
+      .finally(() => {
+        this.#running--
+        resolution.notBeforeMs = env.clock.monotonicMs() + REFRESH_INTERVAL_MS
+      })
   }
 
   async #resolve(pattern: string, resolution: Resolution, access: PatternAccess): Promise<void> {

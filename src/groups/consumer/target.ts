@@ -26,6 +26,8 @@ export function updateTarget(
   const intervalMs = group.configs['consumer.assignment.interval.ms']
   const delayMs = group.assignmentDelayMs(intervalMs * (forNewcomer ? NEWCOMER_INTERVAL_SHARE : 1))
   if (delayMs > 0) return delayMs
+  // The epoch must describe the topics that the target is made from, or a target from stale metadata would never be replaced.
+  if (!group.hasTopicsOfEpoch) group.bumpEpoch(batch)
   const targets = ASSIGNORS[group.assignorName]!({
     members: assignableMembers(group),
     ownerOf: (topicId, partition) => group.ownerOf(topicId, partition),

@@ -151,8 +151,12 @@ export abstract class HeartbeatGroup<
   /** Whether a subscribed topic was created or deleted, or got more partitions, since the epoch rose. Cheap enough for each heartbeat. */
   get haveTopicsChanged(): boolean {
     // A new coordinator may know less than its predecessor, and would revoke the partitions of topics that it has not heard of.
-    if (!this.host.isMetadataCurrent) return false
-    return this.#metadataHash() !== this.table.get(this.#types.epoch)?.metadataHash
+    return this.host.isMetadataCurrent && !this.hasTopicsOfEpoch
+  }
+
+  /** Whether this node's metadata, current or not, has the subscribed topics as they were when the epoch rose. */
+  get hasTopicsOfEpoch(): boolean {
+    return this.#metadataHash() === this.table.get(this.#types.epoch)?.metadataHash
   }
 
   /** How long until the next target assignment may be computed; 0 if now. */
