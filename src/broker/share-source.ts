@@ -40,10 +40,11 @@ export class PartitionShareSource implements ShareSource {
     return this.#partition.log.logStart
   }
 
-  get eraStartOffset(): number {
+  get eraStarts(): ShareSource['eraStarts'] {
     const { epochs, role, logEnd } = this.#partition.log
-    const first = epochs.entries.find(({ epoch }) => eraOf(epoch) === eraOf(role.epoch))
-    return first?.start ?? logEnd.offset
+    const entries = [...epochs.entries, { epoch: role.epoch, start: logEnd.offset }]
+    const eras = Map.groupBy(entries, ({ epoch }) => eraOf(epoch))
+    return Array.from(eras, ([era, [first]]) => ({ era, startOffset: first!.start }))
   }
 
   get isRestoring(): boolean {

@@ -1,5 +1,5 @@
-// What a node asks the leader of a partition on behalf of share groups (`CallMethod.SHARE_PARTITION`): to append dead letters, and for
-// the figures that only the leader has. A request to this node itself takes no RPC.
+// What a node asks the leader of a partition on behalf of share groups (`CallMethod.SHARE_PARTITION`): to append dead letters, to
+// resume those that a group owes, and for the figures that only the leader has. A request to this node itself takes no RPC.
 
 import type { NodeId } from '../base/brand.ts'
 import { CallError } from '../cluster/calls.ts'
@@ -19,11 +19,12 @@ import {
   uuid,
 } from '../protocol/schema.ts'
 import type { ShareTopicPartition } from '../protocol/share-state-port.ts'
-import type { ShareCluster, ShareOutcome, SharePartitionId } from './ports.ts'
+import type { ShareCluster, ShareOutcome, SharePartitionId, ShareSource } from './ports.ts'
 
 const CALL_TIMEOUT_MS = 15_000
+const RESUMES_PER_CALL_MAX = 1000
 
-const callRequest = versioned({
+export const leaderCallRequest = versioned({
   name: 'SharePartitionRequest',
   versions: [0, 0],
   flexibleSince: 0,
@@ -43,10 +44,14 @@ const callRequest = versioned({
         ]),
       ),
     ),
+    field(
+      'resumes',
+      array(struct([field('groupId', string), field('topicId', uuid), field('partition', int32)])),
+    ),
   ],
 })
 
-const callResponse = versioned({
+export const leaderCallResponse = versioned({
   name: 'SharePartitionResponse',
   versions: [0, 0],
   flexibleSince: 0,
@@ -70,16 +75,21 @@ const callResponse = versioned({
   ],
 })
 
-type CallRequest = ValueOf<typeof callRequest>
+type CallRequest = ValueOf<typeof leaderCallRequest>
 type Described = CallRequest['describes'][number]
-type CallResponse = ValueOf<typeof callResponse>
+type CallResponse = ValueOf<typeof leaderCallResponse>
 export type LeaderFigures = CallResponse['described'][number]
 
-/** What the leader has in memory of a share partition. */
-type FindLoaded = (
-  id: SharePartitionId,
-) => { readonly acquiredCount: number; readonly deadLetterError: string | null } | undefined
+/** The share partitions of this node. */
+interface LedSharePartitions {
+  /** What is in memory of it. */
+  get(
+    id: SharePartitionId,
+  ): { readonly acquiredCount: number; readonly deadLetterError: string | null } | undefined
+  resumeDeadLetters(id: SharePartitionId, source: ShareSource): void
+}
 
+const NO_REQUEST: CallRequest = { appends: [], describes: [], resumes: [] }
 const UNKNOWN: LeaderFigures = {
   logStartOffset: -1,
   endOffset: -1,
@@ -91,21 +101,25 @@ const NO_LEADER: ShareOutcome = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, e
 
 export class ShareLeaderCalls {
   readonly #cluster: ShareCluster
-  readonly #findLoaded: FindLoaded
+  readonly #partitions: () => LedSharePartitions
 
-  constructor(cluster: ShareCluster, findLoaded: FindLoaded) {
+  constructor(cluster: ShareCluster, partitions: () => LedSharePartitions) {
     this.#cluster = cluster
-    this.#findLoaded = findLoaded
+    this.#partitions = partitions
     cluster.calls?.handle(CallMethod.SHARE_PARTITION, async (_from, body) =>
-      encodeVersioned(callResponse, 0, await this.#serve(decodeVersioned(callRequest, body).value)),
+      encodeVersioned(
+        leaderCallResponse,
+        0,
+        await this.#serve(decodeVersioned(leaderCallRequest, body).value),
+      ),
     )
   }
 
   /** Resolves with 0 once the batch is committed. After an error it may be in the log all the same. */
   async append(to: ShareTopicPartition, batch: Uint8Array): Promise<ShareOutcome> {
     const response = await this.#call(this.#cluster.leaderOf(to), {
+      ...NO_REQUEST,
       appends: [{ ...to, batch }],
-      describes: [],
     })
     return (response?.appended[0] as ShareOutcome | undefined) ?? NO_LEADER
   }
@@ -116,7 +130,7 @@ export class ShareLeaderCalls {
     const byLeader = Map.groupBy(ids.keys(), (i) => this.#cluster.leaderOf(ids[i]!))
     const asked = Array.from(byLeader, async ([leader, positions]) => {
       const response = await this.#call(leader, {
-        appends: [],
+        ...NO_REQUEST,
         describes: positions.map((i) => ids[i]!),
       })
       response?.described.forEach((one, i) => (figures[positions[i]!] = one))
@@ -125,14 +139,23 @@ export class ShareLeaderCalls {
     return figures
   }
 
+  /** Has the leaders write the dead letters that these owe. Nothing is confirmed: the share coordinator asks again. */
+  resumeDeadLetters(ids: readonly SharePartitionId[]): void {
+    for (const [leader, led] of Map.groupBy(ids, (id) => this.#cluster.leaderOf(id))) {
+      for (let i = 0; i < led.length; i += RESUMES_PER_CALL_MAX) {
+        void this.#call(leader, { ...NO_REQUEST, resumes: led.slice(i, i + RESUMES_PER_CALL_MAX) })
+      }
+    }
+  }
+
   async #call(node: NodeId | undefined, request: CallRequest): Promise<CallResponse | undefined> {
     const { calls, nodeId } = this.#cluster
     if (node === undefined) return undefined
     if (node === nodeId || calls === undefined) return this.#serve(request)
     try {
-      const body = encodeVersioned(callRequest, 0, request)
+      const body = encodeVersioned(leaderCallRequest, 0, request)
       return decodeVersioned(
-        callResponse,
+        leaderCallResponse,
         await calls.call(node, CallMethod.SHARE_PARTITION, body, CALL_TIMEOUT_MS),
       ).value
     } catch (error) {
@@ -141,7 +164,11 @@ export class ShareLeaderCalls {
     }
   }
 
-  async #serve({ appends, describes }: CallRequest): Promise<CallResponse> {
+  async #serve({ appends, describes, resumes }: CallRequest): Promise<CallResponse> {
+    for (const id of resumes) {
+      const source = this.#cluster.source(id)
+      if (source !== undefined) this.#partitions().resumeDeadLetters(id, source)
+    }
     // The log takes the bytes over, so they must not be part of a frame.
     const appended = appends.map(
       async (to) => this.#cluster.source(to)?.append(new Uint8Array(to.batch)) ?? NO_LEADER,
@@ -157,7 +184,7 @@ export class ShareLeaderCalls {
     const isolation = this.#cluster.groupConfigs(id.groupId)['share.isolation.level']
     const skipped =
       startOffset < 0 ? 0 : await source.countSkipped(startOffset, isolation === 'read_committed')
-    const loaded = this.#findLoaded(id)
+    const loaded = this.#partitions().get(id)
     return {
       skipped,
       logStartOffset: source.logStartOffset,

@@ -40,8 +40,8 @@ export interface ShareSource {
   /** Undefined unless this node leads the partition. */
   readonly leaderEpoch: number | undefined
   readonly logStartOffset: number
-  /** Where the current era of leader epochs begins: after an accepted loss, offsets from here on hold other records than before. */
-  readonly eraStartOffset: number
+  /** Ascending. An accepted loss begins an era of leader epochs, and the offsets from its start on hold other records than before. */
+  readonly eraStarts: readonly { readonly era: number; readonly startOffset: number }[]
   /** A restore is filling the log; nothing may be delivered. */
   readonly isRestoring: boolean
   /** The high watermark, or the last stable offset; -1 while that is not known. */

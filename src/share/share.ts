@@ -44,10 +44,12 @@ export class Share {
 
   constructor({ env, cluster, longPoll, metrics }: ShareOptions) {
     this.#cluster = cluster
-    this.coordinator = new ShareCoordinator(env, cluster)
+    this.coordinator = new ShareCoordinator(env, cluster, (ids) =>
+      this.#leaders.resumeDeadLetters(ids),
+    )
     this.#client = new ShareStateClient(env, cluster, this.coordinator)
     this.state = new ShareStateAdmin(cluster, this.#client)
-    this.#leaders = new ShareLeaderCalls(cluster, (id) => this.#partitions.get(id))
+    this.#leaders = new ShareLeaderCalls(cluster, () => this.#partitions)
     this.#cache = new ShareReadCache(cluster.brokerConfigs()['chronik.share.read.cache.bytes'])
     const deadLetters = new DeadLetterTopics(env, cluster, this.#leaders)
     this.#partitions = new SharePartitions({

@@ -3,7 +3,7 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Asker, Authorizer } from '../../security/authorizer.ts'
-import { type AclOperation, AclResource, CLUSTER_NAME } from '../../security/rights.ts'
+import { AclOperation, AclResource, CLUSTER_NAME } from '../../security/rights.ts'
 
 /** Of the types that have configs in Kafka; the others are refused for what they are. */
 const TOPIC = 2
@@ -33,4 +33,31 @@ export function configRefusal(
     default:
       return undefined
   }
+}
+
+interface AlteredResource {
+  readonly resourceType: number
+  readonly resourceName: string
+  readonly configs: readonly { readonly name: string; readonly value: string | null }[]
+}
+
+/**
+ * Undefined: the change is authorized. The broker writes dead letters with its own authority, so naming a group's dead-letter topic needs
+ * Write on it. Otherwise the owner of any queue could put records of their choice into other groups' dead-letter topics.
+ */
+export function alterConfigsRefusal(
+  authorizer: Authorizer,
+  asker: Asker,
+  resource: AlteredResource,
+): ErrorCode | undefined {
+  const refusal = configRefusal(authorizer, asker, AclOperation.alterConfigs, resource)
+  if (refusal !== undefined || resource.resourceType !== GROUP) return refusal
+  const isAllowed = resource.configs
+    .filter(({ name }) => name === 'errors.deadletterqueue.topic.name')
+    .map(({ value }) => value?.trim() ?? '')
+    .every(
+      (topic) =>
+        topic === '' || authorizer.allows(asker, AclOperation.write, AclResource.topic, topic),
+    )
+  return isAllowed ? undefined : ErrorCode.TOPIC_AUTHORIZATION_FAILED
 }

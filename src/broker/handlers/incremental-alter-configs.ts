@@ -3,20 +3,20 @@
 import { type ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { incrementalAlterConfigs } from '../../protocol/messages/incremental-alter-configs.ts'
-import { AclOperation } from '../../security/rights.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { logConfigChange } from './log-change.ts'
 import { forAllowed } from './allowed.ts'
-import { configRefusal } from './config-rights.ts'
+import { alterConfigsRefusal } from './config-rights.ts'
 
 type Request = RequestOf<typeof incrementalAlterConfigs>
 type Response = ResponseInputOf<typeof incrementalAlterConfigs>
 
 export class IncrementalAlterConfigsHandler implements ApiHandler<Request, Response> {
   readonly notes =
-    'The operations SET, DELETE, APPEND and SUBTRACT, and `validateOnly`, are supported.'
+    'The operations SET, DELETE, APPEND and SUBTRACT, and `validateOnly`, are supported. ' +
+    "Setting a group's `errors.deadletterqueue.topic.name` also needs Write on that topic."
   readonly #services: Services
 
   constructor(services: Services) {
@@ -26,10 +26,9 @@ export class IncrementalAlterConfigsHandler implements ApiHandler<Request, Respo
   async handle(context: RequestContext, request: Request): Promise<Response> {
     const { resources, validateOnly } = request
     const { authorizer, controller } = this.#services
-    const { alterConfigs: operation } = AclOperation
     const results = await forAllowed(resources, {
       refusalOf: (resource) => {
-        const error = configRefusal(authorizer, context, operation, resource)
+        const error = alterConfigsRefusal(authorizer, context, resource)
         return error === undefined ? undefined : refused(resource, error)
       },
       act: (allowed) => controller.incrementalAlterConfigs(allowed, { validateOnly }),

@@ -2,10 +2,15 @@ import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { SHARE_STATE_TOPIC } from '../../controller/internal-topics.ts'
+import { APIS } from '../../protocol/apis.ts'
+import { errorName } from '../../protocol/error-codes.ts'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
 import { buildBatch } from '../../records/build.ts'
 import { dataRecordsIn } from '../../records/read.ts'
 import { asOffset } from '../../base/brand.ts'
+import { AclOperation, AclResource } from '../../security/rights.ts'
+import { SharePartition } from '../../share/delivery/share-partition.ts'
+import { accessRig } from '../testing/access-rig.ts'
 import { batchOf, produce, rigFor } from '../testing/requests.ts'
 import { ShareMember } from '../testing/share-member.ts'
 
@@ -39,9 +44,8 @@ async function queue(
   assert.equal(altered?.errorCode, 0)
   const { share, partitions } = rig.broker
   const reset = async (stateEpoch: number, startOffset: number): Promise<void> => {
-    const [result] = await share.state.initialize('g', stateEpoch, [
-      { topicId, partition: 0, startOffset },
-    ])
+    const [observed] = await share.state.summarize('g', [{ topicId, partition: 0 }])
+    const [result] = await share.state.initialize('g', stateEpoch, [{ ...observed!, startOffset }])
     assert.equal(result?.errorCode, 0)
   }
   await reset(1, -1)
@@ -239,4 +243,43 @@ test('`by_duration` starts at the first record that is young enough', async (t) 
   const young = buildBatch([{ key: null, value: null, timestampMs: rig.env.clock.nowMs() }])
   await produce(await rig.connect(), 'jobs', young)
   assert.equal(await (await member('one')).acquire(), '1-1#1')
+})
+
+test('a forgotten partition stays in memory only while the member holds locks in it', async (t) => {
+  const { rig, topicId, send, member } = await queue(t)
+  const closed = t.mock.method(SharePartition.prototype, 'close')
+  await send('a')
+  const one = await member('one')
+  assert.equal(await one.acquire(), '0-0#1')
+  await one.fetch({ topics: [], forgottenTopicsData: [{ topicId, partitions: [0] }] })
+  assert.equal(await one.acknowledge([[0, 0, ACCEPT]]), 'NONE')
+  await one.fetch({ topics: [] })
+  assert.equal(closed.mock.callCount(), 1)
+  const long = new ShareMember(await rig.connect(), topicId, 'one', 'g'.repeat(1001))
+  assert.equal((await long.fetch(AT_ONCE)).error, 'INVALID_REQUEST')
+})
+
+test('naming a dead-letter topic needs the right to write to it', async (t) => {
+  const { authorizer, client } = await accessRig(t)
+  authorizer.may = (operation, resource, name) =>
+    resource === AclResource.group || (operation === AclOperation.write && name === 'dlq.mine')
+  for (const [value, expected] of [
+    [' dlq.theirs', 'TOPIC_AUTHORIZATION_FAILED'],
+    ['dlq.mine ', 'NONE'],
+    ['', 'NONE'],
+  ] as const) {
+    const configs = [{ name: 'errors.deadletterqueue.topic.name', configOperation: 0, value }]
+    const request = {
+      resources: [{ resourceType: 32, resourceName: 'g', configs }],
+      validateOnly: false,
+    }
+    const results = [
+      await client.send(APIS.AlterConfigs, 2, request),
+      await client.send(APIS.IncrementalAlterConfigs, 1, request),
+    ]
+    assert.deepEqual(
+      results.map(({ responses }) => errorName(responses[0]!.errorCode)),
+      [expected, expected],
+    )
+  }
 })

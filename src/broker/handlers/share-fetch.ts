@@ -7,6 +7,7 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { shareAcknowledge } from '../../protocol/messages/share-acknowledge.ts'
 import type { shareFetch } from '../../protocol/messages/share-fetch.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
+import { shareGroupIdProblem } from '../../protocol/share-state-port.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import type { ShareCaller } from '../../share/fetch/share-fetch-operation.ts'
 import type { SharePartitionResult, ShareRequestResult } from '../../share/fetch/share-requests.ts'
@@ -149,6 +150,8 @@ function identify(
   if (!authorizer.allows(context, AclOperation.read, AclResource.group, groupId)) {
     return { errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED, errorMessage: null }
   }
+  const problem = shareGroupIdProblem(groupId)
+  if (problem !== undefined) return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: problem }
   if (memberId === null || memberId === '' || memberId.length > MEMBER_ID_LENGTH_MAX) {
     const errorMessage = `The member id must have 1 to ${MEMBER_ID_LENGTH_MAX} characters.`
     return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage }

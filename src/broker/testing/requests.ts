@@ -105,7 +105,9 @@ export function fetchRequest(topic: string, fetchOffset: number, options: FetchO
 
 export function valuesIn(records: Uint8Array | null): string[] {
   if (records === null) return []
-  return [...dataRecordsIn(records)].map(({ offset, value }) => `${offset}:${Buffer.from(value!)}`)
+  return [...dataRecordsIn(records)].map(
+    ({ offset, value }) => `${offset}:${Buffer.from(value ?? [])}`,
+  )
 }
 
 export async function fetchValues(

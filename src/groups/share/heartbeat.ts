@@ -4,6 +4,7 @@ import type { GroupConfigs } from '../../base/config/group-configs.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { shareGroupHeartbeat } from '../../protocol/messages/share-group-heartbeat.ts'
+import { shareGroupIdProblem } from '../../protocol/share-state-port.ts'
 import type { GroupRequestContext } from '../group-api.ts'
 import { type GroupBatch, GroupError } from '../group-batch.ts'
 import type { GroupHost } from '../group-host.ts'
@@ -20,6 +21,8 @@ const LEAVE_EPOCH = -1
 const MEMBER_ID_LENGTH_MAX = 36
 /** Of a topic name, and here of a rack id too. */
 const NAME_LENGTH_MAX = 249
+/** A subscription stays in memory on every replica. Members of the other types of group have the same limit. */
+const SUBSCRIPTION_BYTES_MAX = 1024 * 1024
 /** The shortest interval that a member is given while it waits for its assignment. */
 const HURRIED_INTERVAL_MS = 100
 
@@ -52,7 +55,11 @@ export function shareHeartbeatProblem(
   if (topics?.some((name) => name.length > NAME_LENGTH_MAX) === true) {
     return `A topic name has at most ${NAME_LENGTH_MAX} characters.`
   }
-  return undefined
+  const bytes = topics?.reduce((sum, name) => sum + name.length + 1, 0) ?? 0
+  if (bytes > SUBSCRIPTION_BYTES_MAX) {
+    return `The subscribed topic names exceed ${SUBSCRIPTION_BYTES_MAX} bytes.`
+  }
+  return shareGroupIdProblem(groupId)
 }
 
 /** The request must have passed `shareHeartbeatProblem`. */

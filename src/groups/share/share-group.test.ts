@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { shareHeartbeatProblem } from './heartbeat.ts'
+import { alterShareOffsets, deleteShareOffsets } from './offsets.ts'
 import { ShareGroupRig } from './testing/share-group-rig.ts'
 
 const NO_STATE = [undefined, undefined, undefined, undefined] as const
@@ -78,6 +79,7 @@ test('malformed heartbeats', () => {
   assert.equal(shareHeartbeatProblem(valid, 1), undefined)
   for (const change of [
     { groupId: ' ' },
+    { groupId: 'é'.repeat(501) },
     { memberId: '' },
     { memberId: 'm'.repeat(37) },
     { rackId: '' },
@@ -88,6 +90,8 @@ test('malformed heartbeats', () => {
   ]) {
     assert.notEqual(shareHeartbeatProblem({ ...valid, ...change }, 1), undefined)
   }
+  const subscribedTopicNames = Array<string>(5_000).fill('t'.repeat(249))
+  assert.match(shareHeartbeatProblem({ ...valid, subscribedTopicNames }, 5_000) ?? '', /bytes/)
 })
 
 test('an added partition starts at offset 0, and a topic that is created again is a new topic', async () => {
@@ -182,6 +186,8 @@ test('DeleteGroups deletes the state first, and admits no member meanwhile', asy
   await g.heartbeat('a', { epoch: -1 })
   g.port.fails = 'before'
   assert.deepEqual(await g.rig.delete('g'), [ErrorCode.COORDINATOR_NOT_AVAILABLE])
+  // The first retry in the background fails too.
+  await g.rig.time.settle()
   const release = g.port.hold()
   g.port.fails = undefined
   const deleted = g.rig.delete('g')
@@ -194,7 +200,30 @@ test('DeleteGroups deletes the state first, and admits no member meanwhile', asy
 
 test('state that a deleted group of the same id left behind is replaced', async () => {
   const g = new ShareGroupRig()
-  g.port.states.set(`${g.rig.idOf('t')}-1`, { stateEpoch: 50, startOffset: 9 })
+  g.port.states.set(`${g.rig.idOf('t')}-1`, { stateEpoch: 50, startOffset: 9, createTimestamp: 0 })
   assert.deepEqual(await g.converge('a'), ['t-0 t-1 t-2 t-3'])
   assert.deepEqual(g.startOffsets('t'), [-1, -1, -1, -1])
+})
+
+test("a deposed coordinator's late call spares a later group of the same id", async () => {
+  for (const late of ['deletion', 'reset']) {
+    const first = new ShareGroupRig()
+    for (let i = 0; i < 3; i++) await first.alter('t', [5, 6, 7, 8])
+    const release = first.port.hold()
+    const { host } = first.rig.coordinator.route('g').shard!
+    const topics = [
+      { topicName: 't', topicId: first.rig.idOf('t'), startOffsets: new Map([[0, 9]]) },
+    ]
+    const lateCall =
+      late === 'reset'
+        ? alterShareOffsets(host, 'g', topics, { isOfRestore: false })
+        : deleteShareOffsets(host, 'g', topics)
+    await first.rig.time.settle()
+    const g = await first.failOver()
+    assert.deepEqual(await g.rig.delete('g'), [0])
+    assert.equal(await g.alter('t', [1, 2, 3, 4]), 0)
+    release()
+    await lateCall
+    assert.deepEqual(g.startOffsets('t'), [1, 2, 3, 4], late)
+  }
 })

@@ -1,7 +1,8 @@
 // The steps by which the group coordinator changes a share group's state in the share coordinator. `StateKeeper` runs them one at a time.
 //
 // Every call to the share coordinator carries a group epoch that was committed for this call alone. So a deposed group coordinator
-// can begin no call, and one of its calls that arrives late is fenced by the state epoch of any later one.
+// can begin no call, and one of its calls that arrives late is fenced by the state epoch of any later one. The call also names
+// the state that was there before that commit, which fences it where a later group of the same id has lower epochs.
 
 import { assert } from '../../base/assert.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -57,8 +58,7 @@ export async function initializeState(
   const partitions = summaries
     .filter(({ topicId }) => !errors.has(topicId))
     .filter((one) => replaces || one.startOffset < 0 || !wasBegun(one.topicId, one.partition))
-    .map(({ topicId, partition }) => ({ topicId, partition }))
-    .map((partition) => ({ ...partition, startOffset: startOffsetOf(partition) }))
+    .map((observed) => ({ ...observed, startOffset: startOffsetOf(observed) }))
   const results = await port.initialize(group.groupId, stateEpoch, partitions)
   for (const [topicId, error] of errorsOf(results)) errors.set(topicId, error)
   // Whole topics only: the rest of a partly initialized topic would be taken for added partitions, and start at offset 0.
@@ -73,9 +73,19 @@ export async function initializeState(
 /** As `initializeState`. This node's metadata must be current, because it says which partitions a topic has. */
 export async function deleteState(
   group: ShareGroup,
-  topics: readonly NamedTopic[],
+  wanted: readonly NamedTopic[],
   refusal?: () => GroupError | undefined,
 ): Promise<TopicErrors | GroupError> {
+  const port = portOf(group)
+  // The share coordinator removes the state of deleted topics by itself.
+  const existing = [...new Set(wanted.map(({ topicId }) => topicId))].flatMap((topicId) => {
+    const name = group.host.metadata.topicName(topicId)
+    return name === undefined ? [] : wholeTopic(group, name)
+  })
+  const summaries =
+    existing.length === 0 ? [] : await port.summarize(group.groupId, partitionsOf(existing))
+  const errors = errorsOf(summaries)
+  const topics = wanted.filter(({ topicId }) => !errors.has(topicId))
   const stateEpoch = await writeToGroup(group, (batch) => {
     const refused = refusal?.()
     if (refused !== undefined) return refused
@@ -84,19 +94,13 @@ export async function deleteState(
     return group.epoch
   })
   if (stateEpoch instanceof GroupError) return stateEpoch
-  if (topics.length === 0) return new Map()
-  // The share coordinator removes the state of deleted topics by itself.
-  const ids = new Set(topics.map(({ topicId }) => topicId))
-  const existing = [...ids].flatMap((topicId) => {
-    const name = group.host.metadata.topicName(topicId)
-    return name === undefined ? [] : wholeTopic(group, name)
-  })
-  const results = await portOf(group).delete(group.groupId, stateEpoch, partitionsOf(existing))
-  // State with a higher epoch was left by a deleted group of this id, and is replaced before use. If instead this coordinator is
-  // deposed, its next write fails.
-  const errors = errorsOf(
-    results.filter(({ errorCode }) => errorCode !== ErrorCode.FENCED_STATE_EPOCH),
-  )
+  if (topics.length === 0) return errors
+  const observed = summaries.filter(({ topicId }) => !errors.has(topicId))
+  const results = await port.delete(group.groupId, stateEpoch, observed)
+  // State that fences the deletion was left by a late call, and is replaced before use. If instead this coordinator is deposed, its next
+  // write fails.
+  const failures = results.filter(({ errorCode }) => errorCode !== ErrorCode.FENCED_STATE_EPOCH)
+  for (const [topicId, error] of errorsOf(failures)) errors.set(topicId, error)
   const done = topics.filter(({ topicId }) => !errors.has(topicId))
   if (done.length === 0) return errors
   return writeToGroup(group, (batch) => {

@@ -96,6 +96,10 @@ export class DeliveryWindow {
     )
   }
 
+  hasLocksOf(memberId: string): boolean {
+    return this.#ranges.all.some(({ delivery }) => delivery.memberId === memberId)
+  }
+
   /** The first offset from `from` on that may be acquired, which the log may not have yet; Infinity if there is none. */
   nextAvailable(from = 0): number {
     const hasRoom = this.#ranges.unfinishedCount < this.rules.locksMax

@@ -28,7 +28,7 @@ export async function loadShareState(load: StateLoad): Promise<ReportedState | S
   const { id, leaderEpoch, source, client } = load
   // The restore sets the start offset before it releases the topic.
   if (source.isRestoring) return SHARE_SUCCESS
-  const reader = { leaderEpoch, startOffset: source.eraStartOffset }
+  const reader = { leaderEpoch, eraStarts: source.eraStarts }
   const read = await client.send(newStateCommand(StateCommandKind.READ, id, reader))
   const [state] = read.states
   if (state === undefined) return loadProblem(read.errorCode)

@@ -116,6 +116,10 @@ export class SharePartition {
     return this.#loaded?.deadLetters.error ?? null
   }
 
+  hasLocksOf(memberId: string): boolean {
+    return this.isOpen && this.#loaded?.window.hasLocksOf(memberId) === true
+  }
+
   /** A session begins to use it. It stays in memory until every session has called `detach`. */
   attach(): void {
     this.#sessions++
@@ -134,7 +138,7 @@ export class SharePartition {
   addWaiter(waiter: ShareWaiter): void {
     this.#waiters.add(waiter)
     const loaded = this.#loaded
-    if (loaded === undefined) return this.#load()
+    if (loaded === undefined) return this.load()
     const nowMs = this.#context.env.clock.monotonicMs()
     if (nowMs - this.#verifiedMs < VERIFY_INTERVAL_MS) return
     this.#verifiedMs = nowMs
@@ -268,7 +272,8 @@ export class SharePartition {
     return offset < this.source.endOffset(reader.readCommitted) ? offset : undefined
   }
 
-  #load(): void {
+  /** Reads its state, unless that is done or under way, and writes the dead letters that it owes. */
+  load(): void {
     if (this.#isLoading || this.#closed) return
     this.#isLoading = true
     const { env, client } = this.#context
@@ -287,7 +292,8 @@ export class SharePartition {
       this.#loadProblem = result
       this.#timer = env.timers.after(LOAD_RETRY_MS, () => {
         this.#isLoading = false
-        if (this.#waiters.size > 0) this.#load()
+        if (this.#waiters.size > 0) this.load()
+        else this.#closeIfUnused()
       })
     })
   }

@@ -1,4 +1,5 @@
-// The share partitions that this node has in memory: those of the partitions that it leads, while sessions use them.
+// The share partitions that this node has in memory: those of the partitions that it leads, while sessions use them or dead
+// letters are owed.
 
 import { type SharePartitionId, sharePartitionKey, type ShareSource } from '../ports.ts'
 import { SharePartition, type SharePartitionContext } from './share-partition.ts'
@@ -20,7 +21,7 @@ export class SharePartitions {
     return partition?.isOpen === true ? partition : undefined
   }
 
-  /** The caller must attach a session to it. Undefined unless this node leads the partition. */
+  /** The caller must attach a session to it, or load it. Undefined unless this node leads the partition. */
   open(id: SharePartitionId, source: ShareSource): SharePartition | undefined {
     const { leaderEpoch } = source
     if (leaderEpoch === undefined) return undefined
@@ -30,6 +31,10 @@ export class SharePartitions {
       this.#all.get(key) ?? new SharePartition(id, source, leaderEpoch, this.#context)
     this.#all.set(key, partition)
     return partition
+  }
+
+  resumeDeadLetters(id: SharePartitionId, source: ShareSource): void {
+    this.open(id, source)?.load()
   }
 
   close(): void {

@@ -27,8 +27,9 @@ export class ShareSession {
   readonly memberId: string
   /** What it fetches, by `topicPartitionKey`. A partition that was served goes to the end. */
   readonly partitions = new Map<string, ShareTopicPartition>()
-  /** Forgotten partitions stay here, because their records may still be acknowledged. */
   readonly #attachments = new Map<string, ShareAttachment>()
+  /** The keys of attachments that it no longer fetches from. They stay while the member has records to acknowledge. */
+  readonly #forgotten = new Set<string>()
   /** Of the next request. */
   epoch = 1
   /** Ends the fetch in progress, which then acquires nothing. */
@@ -58,12 +59,18 @@ export class ShareSession {
     return attachment
   }
 
+  /** Forgotten partitions do not count against the limit of sessions' partitions, so they must not stay in memory without locks. */
   forget(partitions: readonly ShareTopicPartition[]): void {
-    if (partitions.length === 0) return
-    for (const partition of partitions) this.partitions.delete(topicPartitionKey(partition))
-    // Nothing else would drop those of deleted topics.
-    for (const [key, { partition }] of this.#attachments) {
-      if (!partition.isOpen) this.#attachments.delete(key)
+    for (const key of partitions.map(topicPartitionKey)) {
+      if (this.partitions.delete(key)) this.#forgotten.add(key)
+    }
+    for (const key of this.#forgotten) {
+      const partition = this.partitions.has(key) ? undefined : this.#attachments.get(key)?.partition
+      if (partition?.hasLocksOf(this.memberId) === true) continue
+      this.#forgotten.delete(key)
+      if (partition === undefined) continue
+      this.#attachments.delete(key)
+      void partition.detach(this.memberId)
     }
   }
 
@@ -71,7 +78,10 @@ export class ShareSession {
   restart(): void {
     this.epoch = 1
     this.partitions.clear()
-    for (const attachment of this.#attachments.values()) attachment.verification = 'needed'
+    for (const [key, attachment] of this.#attachments) {
+      attachment.verification = 'needed'
+      this.#forgotten.add(key)
+    }
   }
 
   async detachAll(): Promise<void> {

@@ -55,8 +55,7 @@ export function decideStateCommand(
     case StateCommandKind.WRITE:
       return stored ? write(stored, command, context) : refuse(ErrorCode.GROUP_ID_NOT_FOUND)
     case StateCommandKind.DELETE:
-      if (stored && stored.state.stateEpoch > command.stateEpoch)
-        return refuse(ErrorCode.FENCED_STATE_EPOCH)
+      if (isFenced(stored?.state, command)) return refuse(ErrorCode.FENCED_STATE_EPOCH)
       return { result: SUCCEEDED, ...(stored && { record: { id, type: 'tombstone' } }) }
     case StateCommandKind.SUMMARIZE:
       return { result: { ...SUCCEEDED, states: stored ? [summaryOf(stored)] : [] } }
@@ -67,18 +66,24 @@ export function decideStateCommand(
   }
 }
 
+/** Whether the state was initialized after the group coordinator decided on the command. */
+function isFenced(state: ShareSnapshot | undefined, command: StateCommand): boolean {
+  if (state === undefined) return false
+  return state.stateEpoch > command.stateEpoch || state.createTimestamp !== command.createTimestamp
+}
+
 function initialize(
   id: SharePartitionId,
   state: ShareSnapshot | undefined,
-  { stateEpoch, startOffset }: StateCommand,
+  command: StateCommand,
   { nowMs, hasRoom }: StateDecisionContext,
 ): StateDecision {
+  const { stateEpoch, startOffset } = command
   if (stateEpoch < 0 || startOffset < UNSET_START_OFFSET) return refuse(ErrorCode.INVALID_REQUEST)
   if (state === undefined && !hasRoom()) return refuse(ErrorCode.POLICY_VIOLATION)
-  if (state !== undefined && state.stateEpoch > stateEpoch)
-    return refuse(ErrorCode.FENCED_STATE_EPOCH)
   // A retry must not undo what was consumed since the first attempt.
   if (state?.stateEpoch === stateEpoch) return { result: SUCCEEDED }
+  if (isFenced(state, command)) return refuse(ErrorCode.FENCED_STATE_EPOCH)
   const value: ShareSnapshot = {
     ...{ snapshotEpoch: nextSnapshotEpoch(state), stateEpoch, leaderEpoch: -1 },
     ...{ startOffset, stateBatches: [], deliveryCompleteCount: 0, totals: NO_DELIVERY_TOTALS },
@@ -89,15 +94,16 @@ function initialize(
 
 function read(
   stored: StoredShareState,
-  { leaderEpoch, startOffset: eraStart }: StateCommand,
+  { leaderEpoch, eraStarts }: StateCommand,
   context: StateDecisionContext,
 ): StateDecision {
   const { state } = stored
   if (leaderEpoch < state.leaderEpoch) return refuse(ErrorCode.FENCED_LEADER_EPOCH)
-  const isNewEra = eraOf(asLeaderEpoch(leaderEpoch)) > eraOf(asLeaderEpoch(state.leaderEpoch))
+  // The first loss that the state has not seen; there may have been more.
+  const loss = eraStarts.find(({ era }) => era > eraOf(asLeaderEpoch(state.leaderEpoch)))
   // No leader has read a state with epoch -1, so it is as an operator set it.
-  if (isNewEra && state.leaderEpoch >= 0) {
-    const kept = { ...withoutLost(state, eraStart), leaderEpoch }
+  if (loss !== undefined && state.leaderEpoch >= 0) {
+    const kept = { ...withoutLost(state, loss.startOffset), leaderEpoch }
     const states = [{ ...summaryOf({ ...stored, state: kept }), stateBatches: kept.stateBatches }]
     return {
       result: { ...SUCCEEDED, states },
@@ -173,7 +179,7 @@ function summaryOf({ id, state }: StoredShareState): ReportedState {
   const { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, totals } = state
   return {
     ...{ topicId: id.topicId, partition: id.partition, stateEpoch, leaderEpoch, startOffset },
-    ...{ deliveryCompleteCount, totals, stateBatches: [] },
+    ...{ createTimestamp: state.createTimestamp, deliveryCompleteCount, totals, stateBatches: [] },
     archivingCount: countOffsets(state.stateBatches, (of) => of === DeliveryState.ARCHIVING),
   }
 }

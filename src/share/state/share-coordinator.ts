@@ -16,20 +16,29 @@ import {
 import { ShareStateShard, type ShareStateShardOptions } from './state-shard.ts'
 import type { StoredShareState } from './state-table.ts'
 
+/** An RPC response is closed once it has this many states and state batches. A message may have a million array elements. */
+const RESPONSE_WEIGHT_MAX = 100_000
+
 export class ShareCoordinator {
   readonly #env: ShareStateShardOptions['env']
   readonly #cluster: ShareCluster
+  readonly #onDeadLettersOwed: ShareStateShardOptions['onDeadLettersOwed']
   readonly #bounds: BoundLog
   readonly #shards = new Map<number, ShareStateShard>()
   #closed = false
 
-  constructor(env: ShareStateShardOptions['env'], cluster: ShareCluster) {
+  constructor(
+    env: ShareStateShardOptions['env'],
+    cluster: ShareCluster,
+    onDeadLettersOwed: ShareStateShardOptions['onDeadLettersOwed'],
+  ) {
     this.#env = env
     this.#cluster = cluster
+    this.#onDeadLettersOwed = onDeadLettersOwed
     this.#bounds = new BoundLog(env)
     cluster.calls?.handle(CallMethod.SHARE_STATE, async (_from, body) => {
       const results = await this.execute(decodeVersioned(stateCallRequest, body).value.commands)
-      return encodeVersioned(stateCallResponse, 0, { results })
+      return encodeVersioned(stateCallResponse, 0, { results: withinOneResponse(results) })
     })
   }
 
@@ -38,7 +47,13 @@ export class ShareCoordinator {
     const hasRoom = (): boolean => this.#hasRoom()
     this.#shards.set(
       index,
-      new ShareStateShard({ env: this.#env, cluster: this.#cluster, log, hasRoom }),
+      new ShareStateShard({
+        env: this.#env,
+        cluster: this.#cluster,
+        log,
+        hasRoom,
+        onDeadLettersOwed: this.#onDeadLettersOwed,
+      }),
     )
   }
 
@@ -79,4 +94,16 @@ export class ShareCoordinator {
     if (count >= max) this.#bounds.refused('a share partition', 'chronik.share.partitions.max', max)
     return count < max
   }
+}
+
+/** The states that do not fit get a retriable error. The commands that return states may be repeated. */
+function withinOneResponse(results: readonly StateCommandResult[]): StateCommandResult[] {
+  let weight = 0
+  return results.map((result) => {
+    if (weight >= RESPONSE_WEIGHT_MAX && result.states.length > 0) {
+      return bareStateResult(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
+    }
+    for (const { stateBatches } of result.states) weight += 1 + stateBatches.length
+    return result
+  })
 }

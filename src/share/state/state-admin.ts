@@ -3,6 +3,7 @@
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import type {
+  ObservedSharePartition,
   ShareStatePort,
   ShareStateResult,
   ShareStateSummary,
@@ -18,7 +19,10 @@ import {
   type StateCommandResult,
 } from './state-commands.ts'
 
-const NO_STATE = { startOffset: -1, leaderEpoch: -1, stateEpoch: 0, deliveryCompleteCount: -1 }
+const NO_STATE = {
+  ...{ startOffset: -1, leaderEpoch: -1, stateEpoch: 0 },
+  ...{ deliveryCompleteCount: -1, createTimestamp: -1 },
+}
 
 export class ShareStateAdmin implements ShareStatePort {
   readonly #cluster: ShareCluster
@@ -32,7 +36,7 @@ export class ShareStateAdmin implements ShareStatePort {
   async initialize(
     groupId: string,
     stateEpoch: number,
-    partitions: readonly (ShareTopicPartition & { readonly startOffset: number })[],
+    partitions: readonly (ObservedSharePartition & { readonly startOffset: number })[],
   ): Promise<ShareStateResult[]> {
     if (this.#cluster.stateTopic() === undefined) {
       const created = await this.#cluster.createStateTopic()
@@ -43,7 +47,11 @@ export class ShareStateAdmin implements ShareStatePort {
       if (of.partition < 0 || of.partition >= count) {
         return resultOf(of, outcomeOf(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION))
       }
-      const fields = { stateEpoch, startOffset: of.startOffset }
+      const fields = {
+        stateEpoch,
+        startOffset: of.startOffset,
+        createTimestamp: of.createTimestamp,
+      }
       const command = newStateCommand(StateCommandKind.INITIALIZE, { ...of, groupId }, fields)
       return resultOf(of, outcomeOf((await this.#client.send(command)).errorCode))
     })
@@ -56,10 +64,11 @@ export class ShareStateAdmin implements ShareStatePort {
   ): Promise<ShareStateSummary[]> {
     const results = await this.#sendToEach(StateCommandKind.SUMMARIZE, groupId, partitions)
     return results.map(({ errorCode, states }, i) => {
-      const { startOffset, leaderEpoch, stateEpoch, deliveryCompleteCount } = states[0] ?? NO_STATE
+      const { startOffset, leaderEpoch, stateEpoch, createTimestamp, deliveryCompleteCount } =
+        states[0] ?? NO_STATE
       return {
         ...resultOf(partitions[i]!, outcomeOf(errorCode)),
-        ...{ startOffset, leaderEpoch, stateEpoch },
+        ...{ startOffset, leaderEpoch, stateEpoch, createTimestamp },
         deliveryCompleteCount: startOffset < 0 ? -1 : deliveryCompleteCount,
       }
     })
@@ -68,11 +77,14 @@ export class ShareStateAdmin implements ShareStatePort {
   async delete(
     groupId: string,
     stateEpoch: number,
-    partitions: readonly ShareTopicPartition[],
+    partitions: readonly ObservedSharePartition[],
   ): Promise<ShareStateResult[]> {
-    const results = await this.#sendToEach(StateCommandKind.DELETE, groupId, partitions, {
-      stateEpoch,
-    })
+    const results = await this.#sendToEach(
+      StateCommandKind.DELETE,
+      groupId,
+      partitions,
+      ({ createTimestamp }) => ({ stateEpoch, createTimestamp }),
+    )
     return results.map(({ errorCode }, i) => resultOf(partitions[i]!, outcomeOf(errorCode)))
   }
 
@@ -98,15 +110,17 @@ export class ShareStateAdmin implements ShareStatePort {
     )
   }
 
-  async #sendToEach(
+  async #sendToEach<Partition extends ShareTopicPartition>(
     kind: number,
     groupId: string,
-    partitions: readonly ShareTopicPartition[],
-    fields: Partial<StateCommand> = {},
+    partitions: readonly Partition[],
+    fieldsOf?: (partition: Partition) => Partial<StateCommand>,
   ): Promise<StateCommandResult[]> {
     const absent = await this.#resultWithoutTopic()
     if (absent !== undefined) return partitions.map(() => absent)
-    return this.#sendAll(partitions.map((of) => newStateCommand(kind, { ...of, groupId }, fields)))
+    return this.#sendAll(
+      partitions.map((of) => newStateCommand(kind, { ...of, groupId }, fieldsOf?.(of))),
+    )
   }
 
   #sendAll(commands: readonly StateCommand[]): Promise<StateCommandResult[]> {

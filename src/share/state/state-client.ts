@@ -7,6 +7,7 @@ import { CallMethod } from '../../cluster/methods.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { decodeVersioned, encodeVersioned } from '../../protocol/message.ts'
+import { shareGroupIdProblem } from '../../protocol/share-state-port.ts'
 import { type ShareCluster, sharePartitionKey } from '../ports.ts'
 import type { ShareCoordinator } from './share-coordinator.ts'
 import {
@@ -61,6 +62,9 @@ export class ShareStateClient {
   /** Never rejects. After COORDINATOR_NOT_AVAILABLE the command may or may not have taken effect. */
   send(command: StateCommand): Promise<StateCommandResult> {
     if (this.#closed) return Promise.resolve(UNAVAILABLE)
+    if (shareGroupIdProblem(command.groupId) !== undefined) {
+      return Promise.resolve(bareStateResult(ErrorCode.INVALID_GROUP_ID))
+    }
     const giveUpMs = this.#env.clock.monotonicMs() + this.#timeoutMs
     return new Promise((resolve) => {
       this.#queue.push({ command, giveUpMs, resolve })

@@ -21,7 +21,7 @@ import { deliveryTotalsSchema, stateBatchSchema } from './state-records.ts'
 export const StateCommandKind = {
   /** Replaces the state with an empty one, by `stateEpoch` and `startOffset`. */
   INITIALIZE: 0,
-  /** Returns the whole state, and fences leaders before `leaderEpoch`. `startOffset` is where the era of that epoch begins. */
+  /** Returns the whole state, and fences leaders before `leaderEpoch`. */
   READ: 1,
   /** Merges an update. One that changes nothing writes nothing, and only proves that both epochs are current. */
   WRITE: 2,
@@ -45,6 +45,10 @@ const stateCommand = struct([
   field('startOffset', int64),
   field('stateBatches', array(stateBatchSchema)),
   field('totals', deliveryTotalsSchema),
+  /** INITIALIZE and DELETE: as in `ObservedSharePartition`. */
+  field('createTimestamp', int64),
+  /** READ: as in `ShareSource`. */
+  field('eraStarts', array(struct([field('era', int32), field('startOffset', int64)]))),
 ])
 
 const reportedState = struct([
@@ -53,6 +57,7 @@ const reportedState = struct([
   field('stateEpoch', int32),
   field('leaderEpoch', int32),
   field('startOffset', int64),
+  field('createTimestamp', int64),
   field('deliveryCompleteCount', int32),
   field('archivingCount', int64),
   field('stateBatches', array(stateBatchSchema)),
@@ -95,6 +100,7 @@ export function newStateCommand(
   return {
     ...{ kind, shard: -1, groupId, topicId, partition, stateEpoch: -1, leaderEpoch: -1 },
     ...{ startOffset: -1, stateBatches: [], totals: NO_DELIVERY_TOTALS },
+    ...{ createTimestamp: -1, eraStarts: [] },
     ...fields,
   }
 }

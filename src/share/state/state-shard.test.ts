@@ -24,6 +24,7 @@ async function shardRig(log = new ReplicatedLogDouble()) {
     env: { clock: time.clock, timers: time.timers, host: time.host, log: logger },
     log,
     hasRoom: () => metadata.hasRoom,
+    onDeadLettersOwed: () => undefined,
     cluster: {
       brokerConfigs: () => configs,
       topicById: () => (metadata.hasTopic ? ({} as ShareTopic) : undefined),
@@ -39,13 +40,16 @@ async function shardRig(log = new ReplicatedLogDouble()) {
     ...{ time, log, shard, metadata },
     run: async (kind: number, fields: Partial<StateCommand> = {}) =>
       errorName((await execute(kind, fields)).errorCode),
+    observed: async () => ({
+      createTimestamp: (await execute(SUMMARIZE)).states[0]!.createTimestamp,
+    }),
     startOffset: async (partition = 0) =>
       (await execute(SUMMARIZE, { partition })).states[0]?.startOffset,
   }
 }
 
 test('only the leader that has read the current state may write it', async () => {
-  const { run, startOffset, metadata } = await shardRig()
+  const { run, startOffset, observed, metadata } = await shardRig()
   const write = (stateEpoch: number, leaderEpoch: number) =>
     run(WRITE, { stateEpoch, leaderEpoch, startOffset: 9 })
   assert.equal(await run(READ, { leaderEpoch: 1 }), 'GROUP_ID_NOT_FOUND')
@@ -61,11 +65,15 @@ test('only the leader that has read the current state may write it', async () =>
     [await run(INITIALIZE, { stateEpoch: 4, startOffset: 2 }), await startOffset()],
     ['NONE', 9],
   )
-  await run(INITIALIZE, { stateEpoch: 5, startOffset: 0 })
+  await run(INITIALIZE, { ...(await observed()), stateEpoch: 5, startOffset: 0 })
+  const current = await observed()
   for (const stale of [
     write(4, 2),
-    run(INITIALIZE, { stateEpoch: 4 }),
-    run(DELETE, { stateEpoch: 4 }),
+    run(INITIALIZE, { ...current, stateEpoch: 4 }),
+    run(DELETE, { ...current, stateEpoch: 4 }),
+    // Of an earlier group with this id.
+    run(INITIALIZE, { stateEpoch: 50 }),
+    run(DELETE, { stateEpoch: 50, createTimestamp: current.createTimestamp - 1 }),
   ]) {
     assert.equal(await stale, 'FENCED_STATE_EPOCH')
   }
@@ -117,12 +125,16 @@ test('the state of an unknown topic is removed only when the metadata is current
   assert.equal(await startOffset(), undefined)
 })
 
-test('after an accepted loss, the offsets that the log uses again are not done', async () => {
+test('after accepted losses, the offsets that the log uses again are not done', async () => {
   const { run, startOffset } = await shardRig()
   await run(INITIALIZE, { stateEpoch: 1, startOffset: 9 })
-  await run(READ, { leaderEpoch: 1, startOffset: 0 })
-  await run(READ, { leaderEpoch: 2, startOffset: 0 })
+  const eras = (...starts: number[]) => starts.map((start, era) => ({ era, startOffset: start }))
+  await run(READ, { leaderEpoch: 1, eraStarts: eras(0) })
+  await run(READ, { leaderEpoch: 2, eraStarts: eras(0) })
   assert.equal(await startOffset(), 9)
-  await run(READ, { leaderEpoch: 1_000_001, startOffset: 4 })
+  await run(READ, { leaderEpoch: 2_000_001, eraStarts: eras(0, 4, 7) })
   assert.equal(await startOffset(), 4)
+  await run(WRITE, { stateEpoch: 1, leaderEpoch: 2_000_001, startOffset: 8 })
+  await run(READ, { leaderEpoch: 2_000_002, eraStarts: eras(0, 4, 7) })
+  assert.equal(await startOffset(), 8)
 })

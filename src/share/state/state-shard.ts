@@ -7,8 +7,9 @@ import type { Env } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { CoordinatorShard } from '../../replicated/coordinator-shard.ts'
 import type { ReplicatedLog } from '../../replicated/replicated-log.ts'
-import type { ShareCluster } from '../ports.ts'
+import { type ShareCluster, type SharePartitionId, sharePartitionKey } from '../ports.ts'
 import { decideStateCommand, nextSnapshot, type StateDecision } from './decide-state.ts'
+import { DeliveryState } from './share-state.ts'
 import { bareStateResult, type StateCommand, type StateCommandResult } from './state-commands.ts'
 import {
   decodeShareStateRecord,
@@ -22,10 +23,13 @@ export interface ShareStateShardOptions {
   readonly log: ReplicatedLog
   readonly cluster: Pick<ShareCluster, 'brokerConfigs' | 'topicById' | 'catchUp'>
   readonly hasRoom: () => boolean
+  /** Called again and again while records wait for their dead letters, because a new leader of their partition does not know of them. */
+  readonly onDeadLettersOwed: (ids: readonly SharePartitionId[]) => void
 }
 
 /** A record batch is closed once its records and their state batches are this many. */
 const BATCH_WEIGHT_MAX = 10_000
+const REMINDER_INTERVAL_MS = 10_000
 
 export class ShareStateShard {
   readonly #options: ShareStateShardOptions
@@ -35,6 +39,9 @@ export class ShareStateShard {
   #appliedTo = 0
   /** The committed state with the pending writes; undefined unless this node serves. */
   #tip: ShareStateTable | undefined
+  /** Those in `#committed` that have archiving records, by `sharePartitionKey`. */
+  readonly #owing = new Map<string, SharePartitionId>()
+  #isReminderSet = false
 
   constructor(options: ShareStateShardOptions) {
     this.#options = options
@@ -45,13 +52,10 @@ export class ShareStateShard {
       state: {
         encode: encodeShareStateRecord,
         decode: decodeShareStateRecord,
-        apply: (record, { offset }) => {
-          const table = this.#committed
-          table.set(record.id, afterStateRecord(table.get(record.id), record, offset))
-          this.#appliedTo = offset + 1
-        },
+        apply: (record, { offset }) => this.#apply(record, offset),
         clear: () => {
           this.#committed = new ShareStateTable()
+          this.#owing.clear()
           this.#appliedTo = 0
         },
         serve: () => this.#serve(),
@@ -114,9 +118,35 @@ export class ShareStateShard {
     return flushed === ErrorCode.NONE ? confirmed : flushed
   }
 
+  #apply(record: ShareStateRecord, offset: number): void {
+    const { id } = record
+    const stored = afterStateRecord(this.#committed.get(id), record, offset)
+    this.#committed.set(id, stored)
+    this.#appliedTo = offset + 1
+    const batches = stored?.state.stateBatches ?? []
+    if (batches.some(({ deliveryState }) => deliveryState === DeliveryState.ARCHIVING)) {
+      this.#owing.set(sharePartitionKey(id), id)
+      this.#setReminder()
+    } else if (this.#owing.size > 0) {
+      this.#owing.delete(sharePartitionKey(id))
+    }
+  }
+
+  #setReminder(): void {
+    if (this.#isReminderSet || this.#tip === undefined || this.#owing.size === 0) return
+    this.#isReminderSet = true
+    this.#shard.after(REMINDER_INTERVAL_MS, () => {
+      this.#isReminderSet = false
+      this.#options.onDeadLettersOwed([...this.#owing.values()])
+      this.#setReminder()
+    })
+  }
+
   #serve(): void {
     const { cluster } = this.#options
     this.#tip = this.#committed.copy()
+    this.#isReminderSet = false
+    this.#setReminder()
     this.#shard.every(
       () => cluster.brokerConfigs()['share.coordinator.state.topic.prune.interval.ms'],
       () => void this.#prune(),

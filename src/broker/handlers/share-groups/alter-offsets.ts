@@ -7,7 +7,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { alterShareGroupOffsets } from '../../../protocol/messages/alter-share-group-offsets.ts'
 import { ZERO_UUID } from '../../../protocol/schema.ts'
-import { UNSET_START_OFFSET } from '../../../protocol/share-state-port.ts'
+import { shareGroupIdProblem, UNSET_START_OFFSET } from '../../../protocol/share-state-port.ts'
 import { allowsOnCluster, quietly } from '../../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
@@ -48,6 +48,10 @@ export class AlterShareGroupOffsetsHandler implements ApiHandler<Request, Respon
     const services = this.#services
     const refusal = shareGroupRefusal(services, context, AclOperation.read, groupId)
     if (refusal !== undefined) return { ...errorFieldsOf(refusal), responses: [] }
+    const problem = shareGroupIdProblem(groupId)
+    if (problem !== undefined) {
+      return { errorCode: ErrorCode.INVALID_GROUP_ID, errorMessage: problem, responses: [] }
+    }
     const allowed = new Set(
       topics
         .map(({ topicName }) => topicName)

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type {
+  ObservedSharePartition,
   ShareStatePort,
   ShareStateResult,
   ShareTopicPartition,
@@ -17,13 +18,20 @@ import { firstStateError } from '../state-keeper.ts'
 
 const keyOf = ({ topicId, partition }: ShareTopicPartition): string => `${topicId}-${partition}`
 
+interface StateOfDouble {
+  readonly stateEpoch: number
+  readonly startOffset: number
+  readonly createTimestamp: number
+}
+
 export class ShareStateDouble implements ShareStatePort {
-  readonly states = new Map<string, { readonly stateEpoch: number; readonly startOffset: number }>()
+  readonly states = new Map<string, StateOfDouble>()
   /** `before`: changes fail without effect. `after`: they take effect, and the response is lost. */
   fails: 'before' | 'after' | undefined
   #held: Promise<void> | undefined
+  #nowMs = 0
 
-  /** Changes wait until the returned function is called. */
+  /** The next change waits until the returned function is called. */
   hold(): () => void {
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#held = promise
@@ -32,7 +40,11 @@ export class ShareStateDouble implements ShareStatePort {
 
   readonly initialize: ShareStatePort['initialize'] = (_, stateEpoch, partitions) =>
     this.#change(stateEpoch, partitions, (one) => {
-      this.states.set(keyOf(one), { stateEpoch, startOffset: one.startOffset })
+      this.states.set(keyOf(one), {
+        stateEpoch,
+        startOffset: one.startOffset,
+        createTimestamp: ++this.#nowMs,
+      })
     })
 
   readonly delete: ShareStatePort['delete'] = (_, stateEpoch, partitions) =>
@@ -42,19 +54,24 @@ export class ShareStateDouble implements ShareStatePort {
     Promise.resolve(
       partitions.map((one) => ({
         ...{ ...one, errorCode: ErrorCode.NONE, errorMessage: null, leaderEpoch: -1 },
-        ...{ deliveryCompleteCount: -1, stateEpoch: -1, startOffset: -1 },
+        ...{ deliveryCompleteCount: -1, stateEpoch: -1, startOffset: -1, createTimestamp: -1 },
         ...this.states.get(keyOf(one)),
       })),
     )
 
-  async #change<Partition extends ShareTopicPartition>(
+  async #change<Partition extends ObservedSharePartition>(
     stateEpoch: number,
     partitions: readonly Partition[],
     apply: (partition: Partition) => void,
   ): Promise<ShareStateResult[]> {
-    await this.#held
+    const held = this.#held
+    this.#held = undefined
+    await held
     return partitions.map((one) => {
-      const isFenced = (this.states.get(keyOf(one))?.stateEpoch ?? -1) > stateEpoch
+      const state = this.states.get(keyOf(one))
+      const isFenced =
+        state !== undefined &&
+        (state.stateEpoch > stateEpoch || state.createTimestamp !== one.createTimestamp)
       if (!isFenced && this.fails !== 'before') apply(one)
       const outcome = isFenced ? ErrorCode.FENCED_STATE_EPOCH : ErrorCode.NONE
       const errorCode = this.fails === undefined ? outcome : ErrorCode.COORDINATOR_NOT_AVAILABLE

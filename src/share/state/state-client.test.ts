@@ -1,0 +1,72 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asNodeId } from '../../base/brand.ts'
+import { resolveBrokerConfigs } from '../../base/config/resolve.ts'
+import type { CallHandler } from '../../cluster/calls.ts'
+import type { Logger } from '../../env/env.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { VirtualTime } from '../../replicated/testing/virtual-time.ts'
+import type { ShareCluster } from '../ports.ts'
+import { ShareCoordinator } from './share-coordinator.ts'
+import { NO_DELIVERY_TOTALS } from './share-state.ts'
+import { ShareStateClient } from './state-client.ts'
+import { newStateCommand, type StateCommand, StateCommandKind } from './state-commands.ts'
+
+const topicId = 'AAECAwQFBgcICQoLDA0ODw'
+const log: Logger = { debug() {}, info() {}, warn() {}, error() {}, child: () => log }
+
+/** A client whose coordinator is on another node. */
+function remoteCoordinator() {
+  const time = new VirtualTime()
+  const configs = resolveBrokerConfigs({ staticBroker: new Map() })
+  const responseBytes: number[] = []
+  let serve: CallHandler
+  const calls: ShareCluster['calls'] = {
+    handle: (_method, handler) => void (serve = handler),
+    call: async (_to, _method, body) => {
+      const response = await serve(asNodeId(1), body)
+      responseBytes.push(response.length)
+      return response
+    },
+  }
+  const cluster = {
+    ...{ nodeId: asNodeId(1), calls, brokerConfigs: () => configs },
+    ...{ shardOf: () => 0, leaderOf: () => asNodeId(2) },
+    stateTopic: () => ({ topicId, partitionCount: 1 }),
+  } as unknown as ShareCluster
+  const env = { clock: time.clock, timers: time.timers, host: time.host, log }
+  const coordinator = new ShareCoordinator(env, cluster, () => undefined)
+  const client = new ShareStateClient(env, cluster, coordinator)
+  const read = (groupId: string, partition = 0) =>
+    client.send(newStateCommand(StateCommandKind.READ, { groupId, topicId, partition }))
+  return { time, coordinator, read, responseBytes }
+}
+
+test('a group id that no share group can have is not sent', async () => {
+  const { time, read } = remoteCoordinator()
+  const result = read('\uFFFD'.repeat(11_000))
+  await time.settle()
+  assert.equal((await result).errorCode, ErrorCode.INVALID_GROUP_ID)
+})
+
+test('large states come in several responses, each of which can be decoded', async (t) => {
+  const { time, coordinator, read, responseBytes } = remoteCoordinator()
+  const stateBatches = Array.from({ length: 20_000 }, (_, i) => ({
+    ...{ firstOffset: 2 * i, lastOffset: 2 * i, deliveryState: 2, deliveryCount: 1, retryAtMs: 0 },
+  }))
+  const state = {
+    ...{ topicId, stateEpoch: 1, leaderEpoch: 1, startOffset: 0, createTimestamp: 0 },
+    ...{ deliveryCompleteCount: 0, archivingCount: 0, stateBatches, totals: NO_DELIVERY_TOTALS },
+  }
+  t.mock.method(coordinator, 'execute', async (commands: readonly StateCommand[]) =>
+    commands.map(({ partition }) => ({ errorCode: 0, states: [{ ...state, partition }] })),
+  )
+  const partitions = [0, 1, 2, 3, 4, 5]
+  const results = Promise.all(partitions.map((partition) => read('g', partition)))
+  await time.advance(1_000)
+  assert.deepEqual(
+    (await results).map(({ states }) => states[0]?.partition),
+    partitions,
+  )
+  assert.equal(responseBytes.length, 2)
+})
