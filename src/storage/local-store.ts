@@ -362,7 +362,7 @@ export class LocalStore implements Store {
         journalFull: (bytes) => this.#maintenance.ensureRoom(bytes),
         filesMayFollow: (log) => {
           if (log.dropJournaled) this.#forget(log)
-          this.#logFiles.mayFollow(log)
+          this.#logFiles.mayFollow(log, () => this.#otherWrites(log))
           this.#repairs.changed(log)
         },
         committed: (logs) => this.#maintenance.committed(logs),
@@ -408,6 +408,11 @@ export class LocalStore implements Store {
       () => this.#snapshots.delete(log),
       () => undefined, // whoever saved one was told, and so will be whoever closes
     )
+  }
+
+  /** Resolves when the log's queued snapshots and aborted index are written, or have failed. */
+  #otherWrites(log: Log): Promise<unknown> {
+    return Promise.allSettled([this.#snapshots.get(log)?.idle(), log.txnIndex.idle()])
   }
 
   #newSnapshots(log: StoredLog, directory: string): Snapshots {

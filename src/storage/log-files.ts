@@ -124,10 +124,16 @@ export class LogFiles {
     })
   }
 
-  /** A truncation, log start or drop is durable: the files follow. */
-  mayFollow(log: Log): void {
+  /**
+   * A truncation, log start or drop is durable: the files follow. `otherWrites` resolves once no snapshot or aborted index is being
+   * written to the log's folder. Such a write would fail if the folder were removed under it, or would leave the folder behind.
+   */
+  mayFollow(log: Log, otherWrites: () => Promise<unknown>): void {
     if (!this.#state.logs.has(log.incarnation)) {
-      void this.#run(() => this.#removeFolder(log.state.directory))
+      void this.#run(async () => {
+        await otherWrites()
+        await this.#removeFolder(log.state.directory)
+      })
       return
     }
     const { cleanup } = log

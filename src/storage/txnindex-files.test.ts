@@ -6,6 +6,7 @@ import { asLogId, asOffset } from '../base/brand.ts'
 import { Level } from '../base/format-level.ts'
 import { stampBatches, summarizeBatches } from '../records/batch-header.ts'
 import { buildMarker } from '../records/markers.ts'
+import type { StoredLog } from './store.ts'
 import { SMALL_STORE } from './testing/batches.ts'
 import { append, create, found, World } from './testing/world.ts'
 
@@ -41,6 +42,30 @@ test('the checkpoint survives a power cut but not an install, and the files go w
   store.drop(asLogId('a'))
   await world.do(store.close())
   assert.deepEqual(names(), [])
+})
+
+test('a dropped log keeps its folder until a slow index or snapshot write has ended', async () => {
+  const writes = {
+    txnindex: (log: StoredLog) => log.txnIndex.save(update(1)),
+    snapshot: (log: StoredLog) => log.snapshots.save(log.end, Uint8Array.of(1)),
+  }
+  for (const [name, write] of Object.entries(writes)) {
+    const world = new World()
+    const store = await world.open()
+    await world.do(store.raiseLevel(Level.TRANSACTIONS))
+    append(create(store))
+    await world.do(store.flush())
+    world.disk.holds = ({ path }) => path.includes(name)
+    const written = write(found(store))
+    store.drop(asLogId('a'))
+    await world.do(store.flush())
+    await world.pass(1000)
+    assert.equal(world.disk.held, 1)
+    world.disk.release()
+    assert.equal(await world.do(written), true, name)
+    await world.do(store.close())
+    assert.deepEqual(await world.do(world.env.disk.list('/data/logs')), [], name)
+  }
 })
 
 test('a repair deletes the checkpoint', async () => {
