@@ -124,8 +124,10 @@ export class TransactionCoordinator implements TransactionJoinPort {
   async init(id: string, request: InitTransactions): Promise<TransitionResult> {
     const { timeoutMs } = request
     const max = this.#options.configs()['transaction.max.timeout.ms']
-    if (timeoutMs > max)
-      this.#bounds.refused('a transaction timeout', 'transaction.max.timeout.ms', max)
+    if (timeoutMs > max) {
+      const fields = { transactionalId: id, timeoutMs }
+      this.#bounds.refused('a transaction timeout', 'transaction.max.timeout.ms', max, fields)
+    }
     if (timeoutMs > max || timeoutMs <= 0)
       return { errorCode: ErrorCode.INVALID_TRANSACTION_TIMEOUT }
     const { shard, errorCode } = this.#route(id)

@@ -5,6 +5,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { Cluster } from '../../client/cluster.ts'
+import { TransactionalProducer } from '../../client/transactions/transactional-producer.ts'
+import { nodeEnv } from '../../env/node/node-env.ts'
 import { Chronik } from '../../server/chronik.ts'
 import { commandsFor, type RunCommand } from '../testing/run-command.ts'
 
@@ -12,7 +15,11 @@ let node: Chronik
 let run: RunCommand
 
 before(async () => {
-  node = await Chronik.start({ config: { 'group.initial.rebalance.delay.ms': '0' } })
+  const config = {
+    'group.initial.rebalance.delay.ms': '0',
+    'transaction.state.log.num.partitions': '1',
+  }
+  node = await Chronik.start({ config })
   run = commandsFor(node.bootstrap)
 })
 after(() => node.stop())
@@ -162,4 +169,24 @@ test('the oldest records are deleted, after asking', async () => {
   assert.deepEqual(await left(), ['5'])
   assert.equal((await run('topic trim stale --before end -y -p 7')).code, 2)
   assert.equal((await run('topic trim stale')).code, 2)
+})
+
+test('trim does not count markers as records, and warns before it cuts an open transaction', async (t) => {
+  for (const line of ['a\n', 'b\n']) await run('produce cut --transaction', { input: [line] })
+  const [host = '', port] = node.bootstrap.split(':')
+  const bootstrap = [{ host, port: Number(port) }]
+  const cluster = new Cluster(nodeEnv({ log: { level: 'silent' } }), { bootstrap })
+  const producer = new TransactionalProducer(cluster, { transactionalId: 'open' })
+  t.after(() => {
+    producer.close()
+    cluster.close()
+  })
+  await producer.init()
+  await producer.begin()
+  await producer.send({ topic: 'cut', key: null, value: Buffer.from('c') })
+  const ended = await run('topic trim cut --before 4 --yes')
+  assert.equal(ended.said, 'deleted 4 offsets (records and transaction markers) of cut')
+  const { said } = await run('topic trim cut --before end')
+  assert.match(said, /^warning: .* an open transaction in cut-0; [^]*nothing was deleted/)
+  assert.equal((await run('consume cut --until-end --uncommitted')).out, 'c\n')
 })

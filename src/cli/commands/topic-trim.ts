@@ -4,7 +4,7 @@ import { Command } from 'commander'
 import { parsePointInTime } from '../../base/point-in-time.ts'
 import { deleteRecordsBefore, describeTopics } from '../../client/admin-topics.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { findOffsets, type TopicPartition } from '../../client/partition-offsets.ts'
+import { findOffsets, lagBehind, type TopicPartition } from '../../client/partition-offsets.ts'
 import { formatLocalTime, localOffsetMs } from '../../env/node/dates.ts'
 import { plural } from '../amounts.ts'
 import { wholeNumber } from '../../base/given-values.ts'
@@ -14,6 +14,7 @@ import { type Place, placeOf, startsOf } from '../consume-plan.ts'
 import type { DataWorld } from '../data-world.ts'
 import { Failure, usage } from '../../base/failure.ts'
 import { withTarget } from '../kafka-spellings.ts'
+import { suggested } from '../suggestion.ts'
 import { textTable } from '../text-table.ts'
 
 interface Given extends AccessOptions {
@@ -28,9 +29,11 @@ interface Trimmed extends TopicPartition {
   readonly offset: number
 }
 
+const PARTITIONS_SHOWN_MAX = 3
+
 const helpEnd = `
 Deleted records cannot be recovered. Consumers that have not read them continue according to their auto.offset.reset. The disk space is
-freed within minutes.
+freed within minutes. The records of an open transaction are deleted like any others, with a warning; it can still commit the rest.
 
 Examples:
   chronik topic trim orders --before -7d
@@ -58,9 +61,20 @@ export function trim(world: () => DataWorld): Command {
         const until = typeof place === 'object' && 'timestampMs' in place
         const when = until ? ` from before ${formatLocalTime(place.timestampMs)}` : ''
         if (count === 0) return here.say(`${topic} has no records${when} to delete`)
+        const cut = await cutTransactions(cluster, trimmed)
+        if (cut.length > 0) {
+          const list = suggested(here, given, `transaction list --topic ${topic}`)
+          here.say(
+            `warning: the deletion includes records of an open transaction in ${namesOf(cut)}; ` +
+              `if it commits, consumers get only the rest of it (${list} shows it)`,
+          )
+        }
+        const amount = (await hasSkippedOffsets(cluster, trimmed))
+          ? `${plural(count, 'offset')} (records and transaction markers)`
+          : plural(count, 'record')
         if (given.yes !== true) {
           await confirm(here, {
-            question: `Delete the oldest ${plural(count, 'record')} of ${topic}${when}?`,
+            question: `Delete the oldest ${amount} of ${topic}${when}?`,
             command: self,
           })
         }
@@ -69,9 +83,30 @@ export function trim(world: () => DataWorld): Command {
         await here.output.write(
           textTable(['partition', 'old start offset', 'new start offset'], rows),
         )
-        here.say(`deleted ${plural(count, 'record')} of ${topic}${when}`)
+        here.say(`deleted ${amount} of ${topic}${when}`)
       })
     })
+}
+
+/** The partitions in which a transaction is open below the new log start offset. */
+async function cutTransactions(cluster: Cluster, trimmed: readonly Trimmed[]): Promise<Trimmed[]> {
+  const wanted = trimmed.map((one) => ({ ...one, at: 'end' as const }))
+  const stable = await findOffsets(cluster, wanted, cluster.requestTimeoutMs, 'read_committed')
+  return trimmed.filter(({ offset }, i) => stable[i]!.offset < offset)
+}
+
+/** Whether the partitions hold markers or aborted records, so that a count of offsets is not a count of records. */
+async function hasSkippedOffsets(cluster: Cluster, trimmed: readonly Trimmed[]): Promise<boolean> {
+  const wanted = trimmed.map((one) => ({ ...one, at: 'end' as const, lagFrom: one.from }))
+  const ends = await findOffsets(cluster, wanted)
+  return trimmed.some(({ from }, i) => lagBehind(ends[i]!, from) < ends[i]!.offset - from)
+}
+
+function namesOf(partitions: readonly TopicPartition[]): string {
+  const shown = partitions.slice(0, PARTITIONS_SHOWN_MAX)
+  const names = shown.map(({ topic, partition }) => `${topic}-${partition}`).join(', ')
+  const more = partitions.length - shown.length
+  return more > 0 ? `${names} and ${more} more` : names
 }
 
 /** What is deleted by mistake is gone, so a number that may be a date has to say what it is. */

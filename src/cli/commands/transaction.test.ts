@@ -7,13 +7,14 @@ import { SimCommands } from '../testing/sim-commands.ts'
 
 let cluster: SimCluster
 let chronik: SimCommands
+const logged: string[] = []
 
 before(async () => {
   const config = {
     'transaction.state.log.num.partitions': '1',
     'offsets.topic.num.partitions': '1',
   }
-  cluster = await SimCluster.start({ nodes: 1, config })
+  cluster = await SimCluster.start({ nodes: 1, config, log: (line) => logged.push(line) })
   chronik = new SimCommands(cluster)
 })
 
@@ -78,4 +79,11 @@ test('the transaction of a killed producer is shown with what it holds back, and
   assert.equal(await chronik.out('consume held --from -2 --until-end'), 'before\nafter\n')
   assert.match((await chronik.run('transaction abort loader --yes')).said, /no open transaction/)
   assert.match((await chronik.run('transaction describe other')).said, /no transactional id other/)
+})
+
+test("the node's log names the producer that asked for too long a timeout", async () => {
+  const line = 'produce whole --transactional-id flink-1 --transaction-timeout 3600'
+  assert.match((await chronik.run(line, { input: 'x\n' })).said, /lower --transaction-timeout/)
+  const refusal = logged.find((one) => one.includes('transaction.max.timeout.ms'))
+  assert.match(refusal ?? '', /flink-1.*3600000/)
 })
