@@ -145,7 +145,9 @@ export class TransactionShard {
     return this.#queue.submit(id, (current, context) => {
       const max = configs()['chronik.transactional.ids.max']
       if (current === undefined && totalWeight() + weightOfId(id) > max) {
-        bounds.refused('a transactional id', 'chronik.transactional.ids.max', max, { transactionalId: id })
+        bounds.refused('a transactional id', 'chronik.transactional.ids.max', max, {
+          transactionalId: id,
+        })
         return respondWith(ErrorCode.POLICY_VIOLATION)
       }
       const transition = decideInit(current, request, context)
@@ -164,7 +166,9 @@ export class TransactionShard {
       if (transition.kind !== 'respond') return transition
       if (transition.errorCode === ErrorCode.POLICY_VIOLATION) {
         const setting = 'chronik.transaction.partitions.max'
-        this.#options.bounds.refused('a partition of a transaction', setting, partitionsMax, { transactionalId: id })
+        this.#options.bounds.refused('a partition of a transaction', setting, partitionsMax, {
+          transactionalId: id,
+        })
       }
       if (transition.errorCode === ErrorCode.NONE && connectedAtMs !== undefined) {
         const newest = Math.max(connectedAtMs, this.#connectedAtMs.get(id) ?? connectedAtMs)
