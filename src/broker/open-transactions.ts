@@ -66,6 +66,7 @@ function transactionCluster(parts: Parts): TransactionCluster {
       const [result] = await controller.autoCreateTopics([TRANSACTIONS_TOPIC])
       return (result?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR) as ErrorCode
     },
+    hasTopic: (topicId) => controller.image.topicsById.has(topicId),
     locate: (name, partition) => {
       const topic = controller.image.topics.get(name)
       if (topic?.partitions[partition] === undefined) return undefined

@@ -20,7 +20,7 @@ export type TxnOffsetCommitRequest = RequestOf<typeof txnOffsetCommit>
 export interface OffsetsTransactionPort {
   /** Undefined if the partition is not open on this node. */
   appenderOf(partition: number): TransactionalAppender | undefined
-  join(join: Omit<TransactionJoin, 'topic'>): Promise<TransactionJoinResult>
+  join(join: Omit<TransactionJoin, 'topic' | 'topicId'>): Promise<TransactionJoinResult>
 }
 
 const ABORTABLE_SINCE = 4

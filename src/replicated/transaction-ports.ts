@@ -22,6 +22,8 @@ export interface TransactionJoin {
   readonly producerId: number
   readonly producerEpoch: number
   readonly topic: string
+  /** The zero UUID will do for an internal topic, which is never deleted. */
+  readonly topicId: string
   readonly partition: number
   /** True for transaction version 1, whose clients add partitions themselves. False for version 2, where this call adds it. */
   readonly verifyOnly: boolean

@@ -18,6 +18,8 @@ export interface MarkerTarget {
 export interface MarkerRound {
   readonly transactionalId: string
   readonly marker: Omit<TransactionMarker, 'leaderEpoch'>
+  /** As in `TransactionMetadata`. */
+  readonly topicIds: readonly string[]
   /** The partitions that still need the marker. The sender deletes each that is done. */
   readonly remaining: Set<MarkerTarget>
   /** False once this node has stopped coordinating the transaction. */
@@ -28,7 +30,10 @@ export interface MarkerRound {
 
 export interface MarkerSenderOptions {
   readonly env: Pick<Env, 'clock' | 'log'>
-  readonly cluster: Pick<TransactionCluster, 'offsetsTopic' | 'locate' | 'caughtUp' | 'participant'>
+  readonly cluster: Pick<
+    TransactionCluster,
+    'offsetsTopic' | 'hasTopic' | 'locate' | 'caughtUp' | 'participant'
+  >
   readonly rpcs: Pick<BatchedRpcs, 'open'>
   readonly retries: RetryClock
 }
@@ -53,9 +58,27 @@ export class MarkerSender {
     const { offsetsTopic } = this.#options.cluster
     const deliver = (targets: readonly MarkerTarget[]) =>
       Promise.all(targets.map((target) => this.#deliver(round, target)))
+    await this.#awaitTopics(round)
     // Offsets go last, so that a committed offset implies committed output. Backups rely on that.
     await deliver([...round.remaining].filter(({ topic }) => topic !== offsetsTopic))
     await deliver([...round.remaining])
+  }
+
+  /**
+   * Partitions are located by name. In stale metadata a name may still belong to a deleted topic, which would take the marker in place of
+   * its successor. Metadata that has all the topic ids is recent enough.
+   */
+  async #awaitTopics(round: MarkerRound): Promise<void> {
+    const { cluster, retries } = this.#options
+    for (let attempt = 0; round.isCurrent(); attempt++) {
+      const topicId = round.topicIds.find((id) => !cluster.hasTopic(id))
+      if (topicId === undefined || (await cluster.caughtUp())) return
+      if (attempt >= WARN_AT_ATTEMPT) {
+        const fields = { transactionalId: shortened(round.transactionalId), topicId }
+        this.#quietLog.warn('transaction markers wait for the metadata to catch up', fields)
+      }
+      await retries.after(attempt)
+    }
   }
 
   async #deliver(round: MarkerRound, target: MarkerTarget): Promise<void> {

@@ -29,6 +29,7 @@ export interface TransactionCluster {
   shardOf(transactionalId: string, shardCount: number): number
   coordinatorOf(shard: number): NodeId | undefined
   createStateTopic(): Promise<ErrorCode>
+  hasTopic(topicId: string): boolean
   /** Undefined: this node's metadata has no such partition. */
   locate(
     topic: string,

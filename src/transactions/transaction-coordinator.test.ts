@@ -4,7 +4,7 @@ import { RETIRED_PRODUCER_IDS_FROM } from '../base/producer-id-leap.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { isPositionBelow } from '../replicated/transaction-ports.ts'
 import { unpackPartitions } from './partition-set.ts'
-import { coordinatorRig } from './testing/coordinator-rig.ts'
+import { coordinatorRig, PartitionDouble } from './testing/coordinator-rig.ts'
 
 const { NONE, NOT_LEADER_OR_FOLLOWER, COORDINATOR_NOT_AVAILABLE, INVALID_TXN_STATE } = ErrorCode
 const TIMEOUT_CHECK = 'transaction.abort.timed.out.transaction.cleanup.interval.ms'
@@ -53,7 +53,14 @@ test('joins share a record, wait for the last transaction, and lie above its mar
   const { a, log, init, commit, now, time, coordinator } = await coordinatorRig()
   const first = (await now(init())).producer!
   const join = (topic: string, producer = first) =>
-    coordinator.join({ transactionalId: 't', ...producer, topic, partition: 0, verifyOnly: false })
+    coordinator.join({
+      transactionalId: 't',
+      ...producer,
+      topic,
+      topicId: a.topicId,
+      partition: 0,
+      verifyOnly: false,
+    })
   const before = log.logEnd.offset
   await now(Promise.all([join('a'), join('b')]))
   assert.equal(log.logEnd.offset, before + 1)
@@ -82,11 +89,12 @@ test('a request that waits too long is told to retry', async () => {
 })
 
 test('a coordinator that may be deposed verifies nothing', async () => {
-  const { log, begin, now, coordinator } = await coordinatorRig()
+  const { a, log, begin, now, coordinator } = await coordinatorRig()
   const join = {
     transactionalId: 't',
     ...(await begin(['a'])),
     topic: 'a',
+    topicId: a.topicId,
     partition: 0,
     verifyOnly: true,
   }
@@ -128,6 +136,38 @@ test('a partition counts as deleted only by current metadata', async () => {
   assert.equal(await stateOf(), 'PrepareCommit')
   metadata.isCaughtUp = true
   await time.advance(50)
+  assert.equal(await stateOf(), 'CompleteCommit')
+})
+
+for (const verifyOnly of [true, false]) {
+  const version = verifyOnly ? 1 : 2
+  test(`a deleted topic in stale metadata does not take its successor's marker (version ${version})`, async () => {
+    const { a, log, topics, metadata, coordinator, begin, commit, now, stateOf, time } =
+      await coordinatorRig()
+    const producer = await begin(['a'])
+    const recreated = new PartitionDouble('a', 1)
+    metadata.isCaughtUp = false
+    const place = { topic: 'a', topicId: recreated.topicId, partition: 0 }
+    const joined = await now(
+      coordinator.join({ transactionalId: 't', ...producer, ...place, verifyOnly }),
+    )
+    assert.equal(joined.kind, 'joined')
+    await now(commit(producer, verifyOnly ? 0 : 2))
+    log.loseLeadership()
+    log.lead()
+    await time.advance(200)
+    assert.deepEqual([await stateOf(), a.markers], ['PrepareCommit', []])
+    topics.set('a', recreated)
+    metadata.isCaughtUp = true
+    await time.advance(50)
+    assert.deepEqual([await stateOf(), recreated.markers.length], ['CompleteCommit', 1])
+  })
+}
+
+test('a transaction whose topics the metadata has completes without the controller', async () => {
+  const { metadata, begin, commit, now, stateOf } = await coordinatorRig()
+  metadata.isCaughtUp = false
+  await now(commit(await begin(['a', 'b'])))
   assert.equal(await stateOf(), 'CompleteCommit')
 })
 

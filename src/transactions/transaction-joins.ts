@@ -69,8 +69,15 @@ export class TransactionJoins implements TransactionJoinPort {
     for (const group of byProducer.values()) {
       const { transactionalId, producerId, producerEpoch } = group[0]!
       const partitions = packPartitions(group.map(({ topic, partition }) => [topic, [partition]]))
+      const topicIds = group.map(({ topicId }) => topicId)
       const result = this.#onShard(transactionalId, (shard) =>
-        shard.add(transactionalId, { producerId, producerEpoch, partitions, clientVersion: 2 }),
+        shard.add(transactionalId, {
+          producerId,
+          producerEpoch,
+          partitions,
+          topicIds,
+          clientVersion: 2,
+        }),
       )
       for (const join of group) added.set(join, result)
     }

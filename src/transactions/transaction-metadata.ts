@@ -36,12 +36,16 @@ export interface TransactionMetadata extends ProducerIdAndEpoch {
   readonly lastProducerEpoch: number
   readonly timeoutMs: number
   readonly partitions: PartitionSet
+  /** Of the topics that `partitions` named when they joined. A name may have several, and an internal topic needs none. */
+  readonly topicIds: readonly string[]
   /** When the latest transaction began, or -1. */
   readonly startMs: number
   readonly updatedMs: number
   /** In a Prepare state, 2 means that the epoch was raised for the markers. Kafka writes 0 for version 1. */
   readonly clientVersion: 0 | 2
 }
+
+export const NO_TOPIC_IDS: readonly string[] = []
 
 export function isPrepared({ state }: TransactionMetadata): boolean {
   return state === 'PrepareCommit' || state === 'PrepareAbort'

@@ -16,7 +16,8 @@ const VALUE = hex(
   '0001 0000000000000007 7fff 0000ea60 02',
   '02 0261 03 00000000 00000005 00',
   '00000000000007d0 00000000000003e8',
-  '04 0008 0000000000000003 0108 0000000000000009 0202 0002 904e02 7ffe',
+  '05 0008 0000000000000003 0108 0000000000000009 0202 0002 904e02 7ffe',
+  '914e11 02 00000000000000000000000000000001',
 )
 
 const RECORD: TransactionRecord = {
@@ -26,6 +27,7 @@ const RECORD: TransactionRecord = {
     ...{ previousProducerId: 3, nextProducerId: 9, clientVersion: 2 },
     ...{ timeoutMs: 60_000, startMs: 1_000, updatedMs: 2_000 },
     partitions: packPartitions([['a', [0, 5]]]),
+    topicIds: ['AAAAAAAAAAAAAAAAAAAAAQ'],
   },
 }
 

@@ -4,7 +4,11 @@ import { ProtocolError } from '../protocol/errors.ts'
 import { decodeVersioned, encodeVersioned, peekVersion } from '../protocol/message.ts'
 import { transactionLogKey, transactionLogValue } from '../protocol/persisted/transaction-log.ts'
 import { isPackableTopic, packPartitions, unpackPartitions } from './partition-set.ts'
-import { STORED_TRANSACTION_STATES, type TransactionMetadata } from './transaction-metadata.ts'
+import {
+  NO_TOPIC_IDS,
+  STORED_TRANSACTION_STATES,
+  type TransactionMetadata,
+} from './transaction-metadata.ts'
 
 export interface TransactionRecord {
   readonly transactionalId: string
@@ -48,6 +52,7 @@ export function encodeTransactionRecord(record: TransactionRecord): KeyAndValue 
     transactionLastUpdateTimestampMs: metadata.updatedMs,
     transactionStartTimestampMs: metadata.startMs,
     clientTransactionVersion: metadata.clientVersion,
+    topicIds: metadata.topicIds,
   })
   return { key, value }
 }
@@ -78,6 +83,7 @@ export function decodeTransactionRecord(record: KeyAndValue): TransactionRecord 
     lastProducerEpoch: value.lastProducerEpoch,
     timeoutMs: value.transactionTimeoutMs,
     partitions: packPartitions(topics.map(({ topic, partitionIds }) => [topic, partitionIds])),
+    topicIds: value.topicIds.length === 0 ? NO_TOPIC_IDS : value.topicIds,
     startMs: value.transactionStartTimestampMs,
     updatedMs: value.transactionLastUpdateTimestampMs,
     clientVersion: value.clientTransactionVersion >= 2 ? 2 : 0,

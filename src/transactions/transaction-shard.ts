@@ -35,6 +35,7 @@ import {
   type InitTransactions,
   type ProducerInPartition,
   respondWith,
+  type VerifyPartition,
 } from './transitions.ts'
 
 export interface TransactionShardOptions {
@@ -178,8 +179,9 @@ export class TransactionShard {
     })
   }
 
-  verify(id: string, request: ProducerInPartition): Promise<TransitionResult> {
-    return this.#queue.submit(id, (current) => decideVerify(current, request))
+  verify(id: string, request: VerifyPartition): Promise<TransitionResult> {
+    const partitionsMax = this.#options.configs()['chronik.transaction.partitions.max']
+    return this.#queue.submit(id, (current) => decideVerify(current, request, partitionsMax))
   }
 
   async end(
@@ -276,6 +278,7 @@ export class TransactionShard {
         transactionVersion: metadata.clientVersion === 2 ? 2 : 1,
         position: { coordinatorEpoch: this.#shard.serving ?? -1, offset },
       },
+      topicIds: metadata.topicIds,
       remaining: new Set(targets),
       isCurrent: () => this.#rounds.get(transactionalId) === round,
       confirm: async () => (await this.confirm()) === ErrorCode.NONE && round.isCurrent(),

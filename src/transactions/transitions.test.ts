@@ -29,12 +29,13 @@ class Machine {
     const request = {
       ...producer,
       partitions: packPartitions([['a', [0]]]),
+      topicIds: [],
       clientVersion: 0,
     } as const
     return this.#step(() => decideAdd(this.current, request, { nowMs: 1, partitionsMax: 9 }))
   }
   verify = (producer: ProducerIdAndEpoch, topic = 'a') =>
-    this.#step(() => decideVerify(this.current, { ...producer, topic, partition: 0 }))
+    this.#step(() => decideVerify(this.current, { ...producer, topic, partition: 0 }, 9))
   end = (producer: ProducerIdAndEpoch, result: 'commit' | 'abort', clientVersion: 0 | 2) =>
     this.#step((context) =>
       decideEnd(

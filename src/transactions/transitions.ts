@@ -2,6 +2,7 @@
 
 import { assert } from '../base/assert.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
+import { ZERO_UUID } from '../protocol/schema.ts'
 import {
   countPartitions,
   EMPTY_PARTITION_SET,
@@ -12,6 +13,7 @@ import {
 } from './partition-set.ts'
 import {
   isPrepared,
+  NO_TOPIC_IDS,
   type ProducerIdAndEpoch,
   type TransactionMetadata,
 } from './transaction-metadata.ts'
@@ -75,6 +77,7 @@ export function decideInit(
       lastProducerEpoch: current === undefined ? -1 : (expected?.producerEpoch ?? -1),
       timeoutMs,
       partitions: EMPTY_PARTITION_SET,
+      topicIds: NO_TOPIC_IDS,
       startMs: -1,
       updatedMs: nowMs,
       clientVersion: current?.clientVersion ?? 0,
@@ -103,6 +106,8 @@ export function decideInit(
 
 export interface AddPartitions extends ProducerIdAndEpoch {
   readonly partitions: PartitionSet
+  /** Of their topics. */
+  readonly topicIds: readonly string[]
   readonly clientVersion: 0 | 2
 }
 
@@ -118,14 +123,19 @@ export function decideAdd(
   const partitions = packPartitions(
     [current.partitions, request.partitions].flatMap(unpackPartitions),
   )
-  if (isOngoing && partitions === current.partitions) return respondWith(ErrorCode.NONE)
-  if (countPartitions(partitions) > partitionsMax) return respondWith(ErrorCode.POLICY_VIOLATION)
+  const topicIds = withTopicIds(current, request.topicIds)
+  const isSame = partitions === current.partitions && topicIds === current.topicIds
+  if (isOngoing && isSame) return respondWith(ErrorCode.NONE)
+  if (Math.max(countPartitions(partitions), topicIds.length) > partitionsMax) {
+    return respondWith(ErrorCode.POLICY_VIOLATION)
+  }
   return write({
     ...current,
     state: 'Ongoing',
     // The producer has used this epoch, so whoever still comes with the last one is a zombie.
     lastProducerEpoch: -1,
     partitions,
+    topicIds,
     startMs: isOngoing ? current.startMs : nowMs,
     updatedMs: nowMs,
     clientVersion: request.clientVersion,
@@ -137,13 +147,29 @@ export interface ProducerInPartition extends ProducerIdAndEpoch {
   readonly partition: number
 }
 
-/** Never waits: a batch that arrives while its transaction ends must not slip into the next one. */
-export function decideVerify(current: Current, request: ProducerInPartition): Transition {
+export interface VerifyPartition extends ProducerInPartition {
+  /** As the partition's leader knows it. Absent where no batch depends on the answer. */
+  readonly topicId?: string
+}
+
+/**
+ * Never waits: a batch that arrives while its transaction ends must not slip into the next one. Writes only if the partition was added
+ * under another topic id, because its topic was recreated.
+ */
+export function decideVerify(
+  current: Current,
+  request: VerifyPartition,
+  partitionsMax: number,
+): Transition {
   if (current === undefined || !isCurrent(current, request)) return notCurrent(current, request)
   const isPart =
     current.state === 'Ongoing' &&
     hasPartition(current.partitions, request.topic, request.partition)
-  return respondWith(isPart ? ErrorCode.NONE : ErrorCode.TRANSACTION_ABORTABLE)
+  const topicIds = withTopicIds(current, [request.topicId ?? ZERO_UUID])
+  if (isPart && topicIds === current.topicIds) return respondWith(ErrorCode.NONE)
+  return isPart && topicIds.length <= partitionsMax
+    ? write({ ...current, topicIds })
+    : respondWith(ErrorCode.TRANSACTION_ABORTABLE)
 }
 
 export interface EndTransaction extends ProducerIdAndEpoch {
@@ -202,6 +228,7 @@ export function decideComplete(current: TransactionMetadata, nowMs: number): Tra
     previousProducerId: rotates ? current.producerId : current.previousProducerId,
     nextProducerId: -1,
     partitions: EMPTY_PARTITION_SET,
+    topicIds: NO_TOPIC_IDS,
     updatedMs: nowMs,
   })
 }
@@ -212,6 +239,16 @@ export function holdsTransaction(current: TransactionMetadata, open: ProducerInP
   if (!hasPartition(current.partitions, open.topic, open.partition)) return false
   // Batches of an earlier epoch are not part of the Ongoing transaction, whose commit would adopt them.
   return isPrepared(current) || open.producerEpoch >= current.producerEpoch
+}
+
+/** The transaction's own array if it has them all. */
+function withTopicIds(
+  { topicIds }: TransactionMetadata,
+  more: readonly string[],
+): readonly string[] {
+  const all = new Set([...topicIds, ...more])
+  all.delete(ZERO_UUID)
+  return all.size === topicIds.length ? topicIds : [...all]
 }
 
 /** Undefined: the epochs are exhausted, and there is no fresh producer id. */

@@ -53,8 +53,8 @@ test('pipelined batches wait for one join and not for each commit; the marker wa
     [0, 1, 2],
   )
   assert.deepEqual(
-    joins.map(({ verifyOnly }) => verifyOnly),
-    [false],
+    joins.map(({ verifyOnly, topicId }) => [verifyOnly, topicId]),
+    [[false, partition.topicId]],
   )
   const reader = await rig.connect()
   const polled = reader.send(

@@ -57,7 +57,7 @@ export class ProduceJoins {
     this.#joins.set(partition, UNANSWERED)
     const joined = this.#port.join({
       ...{ transactionalId: this.#transactionalId, producerId, producerEpoch },
-      ...{ topic: partition.topic, partition: partition.index },
+      ...{ topic: partition.topic, topicId: partition.topicId, partition: partition.index },
       verifyOnly: this.#version < IMPLICIT_JOIN_SINCE,
     })
     const answered = joined.then((result) => {

@@ -11,6 +11,7 @@ import {
   type TxnOffsetCommitRequest,
 } from '../../groups/txn-offset-commit.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { ZERO_UUID } from '../../protocol/schema.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
@@ -37,7 +38,8 @@ export class TxnOffsetCommitHandler implements ApiHandler<
     this.#services = services
     this.#port = {
       appenderOf: (index) => services.partitions.get(OFFSETS_TOPIC, index)?.transactions,
-      join: (join) => services.transactions.join({ ...join, topic: OFFSETS_TOPIC }),
+      join: (join) =>
+        services.transactions.join({ ...join, topic: OFFSETS_TOPIC, topicId: ZERO_UUID }),
     }
   }
 

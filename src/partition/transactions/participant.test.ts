@@ -5,7 +5,14 @@ import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { batchOf, configWith, fixture, request } from '../testing/fixture.ts'
-import { dataBatch, endAt, joinAt, readCommitted, sendBatch } from '../testing/transactional.ts'
+import {
+  dataBatch,
+  endAt,
+  fetchCommitted,
+  joinAt,
+  readCommitted,
+  sendBatch,
+} from '../testing/transactional.ts'
 
 const { NONE, NOT_ENOUGH_REPLICAS, OUT_OF_ORDER_SEQUENCE_NUMBER } = ErrorCode
 
@@ -133,4 +140,22 @@ test('a restore may leave a transaction open, and no marker is written until it 
   assert.equal(await partition.transactions.abortOrphan(open!), NONE)
   assert.equal(partition.lastStableOffset, 2)
   assert.deepEqual(await readCommitted(partition), [])
+})
+
+test('a second restore keeps a restored transaction apart from the next one of its producer', async () => {
+  const restoring = () => fixture({ config: { 'chronik.restoring': true } }).partition
+  for (const values of [['new'], []]) {
+    const [first, second] = [restoring(), restoring()]
+    first.restore({ records: dataBatch(1, 'orphan'), at: 0 })
+    first.config = configWith()
+    for (const value of values) sendBatch(first, dataBatch(1, value), joinAt(first, 10))
+    assert.equal(await endAt(first, 11), NONE)
+    for (const open of first.transactions.unendedTransactions()) {
+      await first.transactions.abortOrphan(open)
+    }
+    await first.stable.load()
+    const records = Buffer.concat((await fetchCommitted(first, 0)).records!.chunks)
+    assert.equal(second.restore({ records, at: 0 }).kind, 'accepted')
+    assert.deepEqual([await readCommitted(first), await readCommitted(second)], [values, values])
+  }
 })

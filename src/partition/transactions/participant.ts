@@ -5,6 +5,7 @@
 import { assert } from '../../base/assert.ts'
 import { asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
 import { Level } from '../../base/format-level.ts'
+import { RETIRED_PRODUCER_IDS_FROM } from '../../base/producer-id-leap.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as header from '../../records/batch-header.ts'
@@ -103,7 +104,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
       const message = 'the transaction ended or the leader changed before the batch was appended'
       return refusal(ErrorCode.NOT_ENOUGH_REPLICAS, message)
     }
-    const failed = open === undefined ? undefined : this.#abortSuperseded(open)
+    const failed = this.#abortSuperseded(open) ?? this.#abortRestored(producerId)
     if (failed === undefined) this.#setOrder(producerId, { join: join.position, marker: undefined })
     return failed
   }
@@ -195,14 +196,26 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     const { coordinatorEpoch, offset } = position
     const last = this.#orderOf(producerId)?.marker
     if (last?.position.coordinatorEpoch !== coordinatorEpoch || last.position.offset !== offset) {
+      const failed = this.#abortRestored(producerId)
+      if (failed !== undefined) return failed.error
       return this.#outcomeOf(this.#append({ ...marker, coordinatorEpoch }, position))
     }
     const end = { epoch: this.#log.role.epoch, offset: asOffset(last.offset + 1) }
     return commitErrorCode(await this.#log.whenCommitted(end))
   }
 
-  /** The coordinator has verified a later epoch, so it no longer holds this transaction. The new one must not adopt its records. */
-  #abortSuperseded(open: Readonly<OpenTransaction>): TransactionalRefusal | undefined {
+  /**
+   * A restore may have left a transaction open under this producer's retired id. The next restore would give both the same id, so that
+   * transaction must end before this producer's first batch or marker: otherwise either one's marker would decide both.
+   */
+  #abortRestored(producerId: number): TransactionalRefusal | undefined {
+    const { ledger } = this.#producers.state
+    return this.#abortSuperseded(ledger.openOf(producerId + RETIRED_PRODUCER_IDS_FROM))
+  }
+
+  /** The producer has moved on, so no coordinator holds this transaction. The new one must not adopt its records. */
+  #abortSuperseded(open: Readonly<OpenTransaction> | undefined): TransactionalRefusal | undefined {
+    if (open === undefined) return undefined
     const { producerId, producerEpoch, firstOffset } = open
     const result = this.#abort(open)
     if (result.kind === 'rejected') {

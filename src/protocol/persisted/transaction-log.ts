@@ -2,10 +2,23 @@
 // value's is its version, of which 1 is written. A tombstone has no value.
 
 import { versioned } from '../message.ts'
-import { array, field, int16, int32, int64, int8, nullable, string, struct } from '../schema.ts'
+import {
+  array,
+  field,
+  int16,
+  int32,
+  int64,
+  int8,
+  nullable,
+  string,
+  struct,
+  uuid,
+} from '../schema.ts'
 
 /** Kafka keeps the last epoch in memory only, so a failover can fence a producer that merely retries. Its readers skip unknown tags. */
 const LAST_PRODUCER_EPOCH_TAG = 10_000
+/** Kafka knows a transaction's topics by name only. */
+const TOPIC_IDS_TAG = 10_001
 
 export const transactionLogKey = versioned({
   name: 'TransactionLogKey',
@@ -32,5 +45,6 @@ export const transactionLogValue = versioned({
     field('transactionStartTimestampMs', int64),
     field('clientTransactionVersion', int16, { since: 1, tag: 2, default: 0 }),
     field('lastProducerEpoch', int16, { since: 1, tag: LAST_PRODUCER_EPOCH_TAG, default: -1 }),
+    field('topicIds', array(uuid), { since: 1, tag: TOPIC_IDS_TAG }),
   ],
 })

@@ -43,8 +43,8 @@ test('a join', () => {
   check(JOIN_RPC, {
     address: [14, 0],
     item: [
-      { transactionalId: 't', ...inPartition, verifyOnly: true },
-      '0000 02 0274 0000000000000007 0003 0261 00000005 01 00 00',
+      { transactionalId: 't', ...inPartition, topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', verifyOnly: true },
+      '0000 02 0274 0000000000000007 0003 0261 00000000000000000000000000000001 00000005 01 00 00',
     ],
     result: [{ errorCode: 90, position }, '0000 02 005a 00000004 0000000000000009 00 00 00'],
   })

@@ -55,6 +55,7 @@ const joinItem = struct([
   field('producerId', int64),
   field('producerEpoch', int16),
   field('topic', string),
+  field('topicId', uuid),
   field('partition', int32),
   field('verifyOnly', bool),
 ])
@@ -67,7 +68,7 @@ export const JOIN_RPC: BatchedRpcSpec<Out<typeof joinItem>, JoinRpcResult> = {
   kind: 0,
   request: itemList('TransactionJoinRequest', joinItem),
   response: itemList('TransactionJoinResponse', joinResult),
-  bytesOf: ({ transactionalId, topic }) => 20 + transactionalId.length + topic.length,
+  bytesOf: ({ transactionalId, topic }) => 36 + transactionalId.length + topic.length,
   unknown: {
     errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE,
     position: { coordinatorEpoch: -1, offset: -1 },

@@ -26,9 +26,10 @@ export class PartitionDouble implements LocalParticipant {
   readonly markers: TransactionMarker[] = []
   open: UnendedTransaction[] = []
 
-  constructor(topic: string) {
+  /** `generation` tells apart the topics that have had this name. */
+  constructor(topic: string, generation = 0) {
     this.topic = topic
-    this.topicId = topic
+    this.topicId = Buffer.from(`${topic}-${generation}`.padEnd(16)).toString('base64url')
   }
 
   begin(producer: ProducerIdAndEpoch): void {
@@ -57,6 +58,7 @@ export async function coordinatorRig(configTexts: Readonly<Record<string, string
   const metrics = new Metrics()
   const [a, b, offsets] = ['a', 'b', 'offsets'].map((topic) => new PartitionDouble(topic))
   const topics = new Map([a!, b!, offsets!].map((one) => [one.topic, one]))
+  const byId = (topicId: string) => [...topics.values()].find((one) => one.topicId === topicId)
   const metadata = { isCaughtUp: true }
   const nodeId = asNodeId(1)
   let nextProducerId = 100
@@ -70,11 +72,12 @@ export async function coordinatorRig(configTexts: Readonly<Record<string, string
     shardOf: () => 0,
     coordinatorOf: () => nodeId,
     createStateTopic: async () => ErrorCode.NONE,
-    locate: (topic) =>
-      topics.has(topic)
-        ? { topicId: topic, leader: { nodeId, epoch: asLeaderEpoch(1) } }
-        : undefined,
-    participant: (topicId) => topics.get(topicId),
+    hasTopic: (topicId) => byId(topicId) !== undefined,
+    locate: (name) => {
+      const topic = topics.get(name)
+      return topic && { topicId: topic.topicId, leader: { nodeId, epoch: asLeaderEpoch(1) } }
+    },
+    participant: byId,
     ledParticipants: () => topics.values(),
     nextProducerId: async () => nextProducerId++,
   }
@@ -108,7 +111,12 @@ export async function coordinatorRig(configTexts: Readonly<Record<string, string
     coordinator.init(id, { timeoutMs, expected: undefined })
   const add = (producer: ProducerIdAndEpoch, names: readonly string[], connectedAtMs = 0) => {
     const partitions = packPartitions(names.map((name) => [name, [0]]))
-    return coordinator.add('t', { ...producer, partitions, clientVersion: 0 }, connectedAtMs)
+    const topicIds = names.map((name) => topics.get(name)!.topicId)
+    return coordinator.add(
+      't',
+      { ...producer, partitions, topicIds, clientVersion: 0 },
+      connectedAtMs,
+    )
   }
   /** A new producer of the id `t`, with a transaction in these topics. */
   const begin = async (

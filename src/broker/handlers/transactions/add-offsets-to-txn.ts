@@ -45,7 +45,7 @@ export class AddOffsetsToTxnHandler implements ApiHandler<Request, Response> {
     const found = await groups.findCoordinator(groupId)
     if (found.errorCode !== ErrorCode.NONE) return found.errorCode
     const partitions = packPartitions([[OFFSETS_TOPIC, [found.partition]]])
-    const add = { producerId, producerEpoch, partitions, clientVersion: 0 } as const
+    const add = { producerId, producerEpoch, partitions, topicIds: [], clientVersion: 0 } as const
     return (await transactions.add(transactionalId, add, context.connectedAtMs)).errorCode
   }
 

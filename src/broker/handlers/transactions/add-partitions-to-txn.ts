@@ -66,8 +66,11 @@ export class AddPartitionsToTxnHandler implements ApiHandler<Request, Response> 
       isBroker || authorizer.allows(context, AclOperation.write, AclResource.topic, topic)
     const denied = new Set(topics.map(({ name }) => name).filter((name) => !mayWrite(name)))
     const problemOf: ErrorOf = (topic, partition) => {
-      if (denied.has(topic)) return ErrorCode.TOPIC_AUTHORIZATION_FAILED
-      const exists = controller.image.topics.get(topic)?.partitions[partition] !== undefined
+      const known = controller.image.topics.get(topic)
+      // No ACL lets a producer have markers written to a coordinator's log. Offsets join with AddOffsetsToTxn.
+      const isReserved = known?.isInternal === true && !isBroker
+      if (isReserved || denied.has(topic)) return ErrorCode.TOPIC_AUTHORIZATION_FAILED
+      const exists = known?.partitions[partition] !== undefined
       return exists ? ErrorCode.NONE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     }
     const hasProblem = (): boolean =>
@@ -79,7 +82,10 @@ export class AddPartitionsToTxnHandler implements ApiHandler<Request, Response> 
     }
     if (asked.verifyOnly) return this.#verify(asked)
     const partitions = packPartitions(topics.map((topic) => [topic.name, topic.partitions]))
-    const add = { producerId, producerEpoch, partitions, clientVersion: 0 } as const
+    const topicIds = topics
+      .filter((topic) => topic.partitions.length > 0)
+      .map(({ name }) => controller.image.topics.get(name)!.id)
+    const add = { producerId, producerEpoch, partitions, topicIds, clientVersion: 0 } as const
     const { errorCode } = await transactions.add(transactionalId, add, context.connectedAtMs)
     return () => errorCode
   }

@@ -27,6 +27,7 @@ test('partitions are added all or none, in the batched form with the ACLs of a p
   assert.deepEqual(await add(5, ['more', 'secret', 'nowhere']), [
     ...['OPERATION_NOT_ATTEMPTED', 'TOPIC_AUTHORIZATION_FAILED', 'UNKNOWN_TOPIC_OR_PARTITION'],
   ])
+  assert.deepEqual(await add(5, ['__transaction_state']), ['TOPIC_AUTHORIZATION_FAILED'])
   const verify = { verifyOnly: true }
   assert.deepEqual(await add(5, ['there', 'more'], verify), ['NONE', 'TRANSACTION_ABORTABLE'])
   assert.deepEqual(await add(4, ['more'], verify), ['INVALID_TXN_STATE'])
