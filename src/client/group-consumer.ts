@@ -92,6 +92,11 @@ export class GroupConsumer {
     return this.#member.isStable && this.#unpositioned.length === 0
   }
 
+  /** After a `poll`: an open transaction has offsets for one of the new partitions, so they cannot be read yet. */
+  get hasPendingOffsets(): boolean {
+    return this.#member.isStable && this.#unpositioned.length > 0
+  }
+
   /** The generation, or the member epoch. */
   get generation(): number {
     return this.#member.committer.generationId
