@@ -2,6 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
+import { addAccessRules } from '../../client/admin-access.ts'
+import { type AccessRule, PatternType, Permission } from '../../security/access-rule.ts'
+import { AclOperation, AclResource, CLUSTER_NAME } from '../../security/rights.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
 import { SimCommands } from '../testing/sim-commands.ts'
 
@@ -86,4 +89,37 @@ test("the node's log names the producer that asked for too long a timeout", asyn
   assert.match((await chronik.run(line, { input: 'x\n' })).said, /lower --transaction-timeout/)
   const refusal = logged.find((one) => one.includes('transaction.max.timeout.ms'))
   assert.match(refusal ?? '', /flink-1.*3600000/)
+})
+
+test('a principal without the ACLs is not told that there are no transactions, and learns what an abort needs', async () => {
+  const config = {
+    'transaction.state.log.num.partitions': '1',
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'allow.everyone.if.no.acl.found': 'true',
+  }
+  const secured = await SimCluster.start({ nodes: 1, config })
+  const shell = new SimCommands(secured)
+  for (const id of ['hidden', 'visible']) {
+    shell.start(`produce ${id} --transactional-id ${id}`, { input: 'x\n', open: true })
+  }
+  await secured.pass(3000)
+  const allow = (resource: number, name: string, user: string): AccessRule => ({
+    ...{ resourceType: resource, resourceName: name, patternType: PatternType.literal, host: '*' },
+    ...{
+      principal: `User:${user}`,
+      operation: AclOperation.describe,
+      permission: Permission.allow,
+    },
+  })
+  await secured.settle(
+    addAccessRules(secured.client(), [
+      allow(AclResource.topic, 'hidden', 'ANONYMOUS'),
+      allow(AclResource.transactionalId, 'hidden', 'other'),
+      allow(AclResource.cluster, CLUSTER_NAME, 'ANONYMOUS'),
+    ]),
+  )
+  const { said } = await shell.run('transaction list --topic hidden')
+  assert.match(said, /no open transactions among the ids that your principal may describe$/)
+  const refused = await shell.run('transaction abort visible --yes')
+  assert.match(refused.said, /needs the Alter ACL on the cluster/)
 })

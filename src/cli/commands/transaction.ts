@@ -82,9 +82,13 @@ function list(world: () => DataWorld): Command {
     .option('--json', 'print JSON lines')
     .action(async (given: Given) => {
       const here = world()
-      const shown = await withCluster(here, given, (cluster) => listed(here, cluster, given))
+      const { shown, mayMiss } = await withCluster(here, given, (cluster) =>
+        listed(here, cluster, given),
+      )
       if (given.json === true) {
         await here.output.write(shown.map((one) => `${JSON.stringify(one)}\n`).join(''))
+      } else if (shown.length === 0 && mayMiss) {
+        here.say('there are no open transactions among the ids that your principal may describe')
       } else if (shown.length === 0) {
         const isEverything = given.all === true && given.topic === undefined
         here.say(isEverything ? 'there are no transactional ids' : 'there are no open transactions')
@@ -148,6 +152,10 @@ async function abortAndWait(
     await requestAbort(cluster, found, partition)
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error
+    if (error.error === 'CLUSTER_AUTHORIZATION_FAILED') {
+      const needed = 'your principal needs the Alter ACL on the cluster'
+      throw new Failure(`${error.message} (${needed})`, { cause: error })
+    }
     if (error.error === 'TRANSACTION_COORDINATOR_FENCED') {
       throw new Failure("this is not a Chronik cluster; use Kafka's own kafka-transactions.sh")
     }
@@ -186,12 +194,18 @@ async function existing(
   throw new Failure(`there is no transactional id ${visibleText(id)} (${listAll} lists them)`)
 }
 
-async function listed(world: DataWorld, cluster: Cluster, { all, topic }: Given): Promise<Shown[]> {
+/** `mayMiss`: the topic's partitions could not be asked for transactions that the coordinators do not list to this principal. */
+async function listed(
+  world: DataWorld,
+  cluster: Cluster,
+  { all, topic }: Given,
+): Promise<{ shown: Shown[]; mayMiss: boolean }> {
   const states = all === true ? [] : UNFINISHED_STATES
   const ofTopic = (await describeTopics(cluster, topic === undefined ? [] : [topic])).flatMap(
     ({ name, partitions }) => partitions.map(({ partition }) => ({ topic: name, partition })),
   )
-  const before = await openIn(world, cluster, ofTopic, false)
+  const { open: before, denied } = await findOpenIn(cluster, ofTopic)
+  const beforeOf = Map.groupBy(before, ({ producerId }) => producerId)
   const found = (await findTransactions(cluster, states)).filter(
     ({ partitions }) => topic === undefined || partitions.some((one) => one.topic === topic),
   )
@@ -200,7 +214,7 @@ async function listed(world: DataWorld, cluster: Cluster, { all, topic }: Given)
   // One that began or ended while the coordinators were asked is not unlisted.
   const unlisted = [...open].flatMap(([producerId, partitions]): Shown[] => {
     const lasting = partitions.filter((one) =>
-      before
+      beforeOf
         .get(producerId)
         ?.some((b) => keyOf(b) === keyOf(one) && b.firstOffset === one.firstOffset),
     )
@@ -213,7 +227,8 @@ async function listed(world: DataWorld, cluster: Cluster, { all, topic }: Given)
       },
     ]
   })
-  return [...found.map((one) => shownOf(one, open)), ...unlisted]
+  const shown = [...found.map((one) => shownOf(one, open)), ...unlisted]
+  return { shown, mayMiss: denied.length > 0 }
 }
 
 /** By producer id. */
@@ -221,10 +236,9 @@ async function openIn(
   world: DataWorld,
   cluster: Cluster,
   partitions: readonly TopicPartition[],
-  warns = true,
 ): Promise<ReadonlyMap<number, readonly OpenInPartition[]>> {
   const { open, denied } = await findOpenIn(cluster, partitions)
-  if (warns && denied.length > 0) {
+  if (denied.length > 0) {
     world.say(`warning: no offsets are shown for ${denied.join(', ')}; they need the Read ACL`)
   }
   return Map.groupBy(open, ({ producerId }) => producerId)
