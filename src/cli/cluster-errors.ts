@@ -1,10 +1,12 @@
 // Turns the client's errors into failures that name the cause and say what to do.
 
+import { groupConfigs } from '../base/config/group-configs.ts'
+import { topicConfigs } from '../base/config/topic-configs.ts'
 import { Failure } from '../base/failure.ts'
+import { nearest } from '../base/nearest.ts'
 import { visibleText } from '../base/visible-text.ts'
 import { ClientError, KafkaError, RequestError } from '../client/client-error.ts'
 import { ProduceError } from '../client/produce-batch.ts'
-import type { ErrorName } from '../protocol/error-codes.ts'
 
 export interface Attempt {
   /** The bootstrap addresses. */
@@ -22,7 +24,7 @@ export function explained(error: unknown, attempt: Attempt): unknown {
   const failure = (text: string): Failure => new Failure(visibleText(text), { cause: error })
   if (error instanceof RequestError) return failure(requestText(error, attempt))
   if (error instanceof KafkaError) {
-    const hint = hintFor(error.error, attempt)
+    const hint = hintFor(error, attempt)
     return failure(hint === undefined ? error.message : `${error.message} (${hint})`)
   }
   if (error instanceof ProduceError || error instanceof ClientError) return failure(error.message)
@@ -56,8 +58,19 @@ function requestText({ fault, message }: RequestError, attempt: Attempt): string
     : message
 }
 
-function hintFor(error: ErrorName, { suggest }: Attempt): string | undefined {
+function configNameHint(message: string): string | undefined {
+  const [, kind, name] = /Unknown (topic|group) config name: (\S+)$/.exec(message) ?? []
+  if (name === undefined) return undefined
+  const near = nearest(name, Object.keys(kind === 'topic' ? topicConfigs : groupConfigs))
+  return near === undefined ? 'docs/configuration.md lists all' : `did you mean ${near}?`
+}
+
+function hintFor({ error, message }: KafkaError, { suggest }: Attempt): string | undefined {
   switch (error) {
+    case 'INVALID_CONFIG':
+      return configNameHint(message)
+    case 'INCONSISTENT_GROUP_PROTOCOL':
+      return `the id belongs to a share group, or to members with other assignors; ${suggest('group list')} shows the type of each group`
     case 'UNKNOWN_TOPIC_OR_PARTITION':
       return `${suggest('topic list')} lists the topics`
     case 'GROUP_ID_NOT_FOUND':

@@ -33,6 +33,8 @@ export interface DataWorld {
   readonly readSecret: SecretReader
   /** Runs another program, without a shell. */
   readonly startJob: (spec: JobSpec) => RunningJob
+  /** Why `startJob` could not run the program; undefined if it can. */
+  readonly programProblem: (program: string) => Promise<string | undefined>
   /** Calls back on Ctrl-C and SIGTERM instead of ending; the returned function undoes that. */
   readonly onStop: (listener: () => void) => () => void
 }

@@ -1,7 +1,7 @@
 // The real world of the commands that talk to a cluster.
 
 import { RepeatableInput } from '../env/node/repeatable-input.ts'
-import { startJob } from '../env/node/run-job.ts'
+import { programProblem, startJob } from '../env/node/run-job.ts'
 import { onSignal } from '../env/node/signals.ts'
 import { NodeClock, NodeRandom, NodeTimers } from '../env/node/node-clock.ts'
 import { DiskError } from '../env/disk.ts'
@@ -55,6 +55,7 @@ export function realDataWorld(): DataWorld {
     askSecret: terminalAskSecret(),
     readSecret: readSecretFile,
     startJob,
+    programProblem,
     onStop: (listener) => onSignal(['SIGINT', 'SIGTERM', 'SIGHUP'], listener),
   })
 }

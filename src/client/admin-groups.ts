@@ -54,6 +54,20 @@ export async function describeGroup(
   })
 }
 
+/** Undefined if there is no such group. */
+export async function findGroup(
+  cluster: Cluster,
+  groupId: string,
+): Promise<DescribedGroup | undefined> {
+  try {
+    const group = await describeGroup(cluster, groupId)
+    return group.state === 'Dead' ? undefined : group
+  } catch (error) {
+    if (error instanceof KafkaError && error.error === 'GROUP_ID_NOT_FOUND') return undefined
+    throw error
+  }
+}
+
 /** Where the group stands in each partition that it committed for or that a member has, sorted. */
 export async function groupProgress(
   cluster: Cluster,

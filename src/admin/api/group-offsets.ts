@@ -75,7 +75,10 @@ async function shareRows(here: Here, { groupId }: DescribedGroup): Promise<Offse
     queue: {
       waiting:
         lag === null || figures.inFlight === null ? null : Math.max(0, lag - figures.inFlight),
-      ...figures,
+      inFlight: figures.inFlight,
+      redelivered: figures.redelivered,
+      archived: figures.archived,
+      deadLettered: figures.deadLettered,
     },
   }))
 }

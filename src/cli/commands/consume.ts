@@ -11,7 +11,7 @@ import { type ConsumeOptions, partitionsOf, type Plan, planOf, startsOf } from '
 import { REJECT_EXIT_CODE, ShareWorker } from '../consume/share-worker.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import type { DataWorld } from '../data-world.ts'
-import { Failure } from '../../base/failure.ts'
+import { Failure, usage } from '../../base/failure.ts'
 import { realDataWorld } from '../real-data-world.ts'
 import { alias, withTarget } from '../kafka-spellings.ts'
 import { suggested } from '../suggestion.ts'
@@ -61,10 +61,23 @@ interface Source {
 class ConsumeCommand extends Command {
   override parseOptions(args: string[]): ParseOptionsResult {
     const dashes = args.indexOf('--')
-    if (args[dashes - 1] !== '--exec') return super.parseOptions(args)
+    if (args[dashes - 1] !== '--exec') {
+      refuseOptionsAfterExec(args)
+      return super.parseOptions(args)
+    }
     this.setOptionValueWithSource('exec', args.slice(dashes + 1), 'cli')
     return super.parseOptions(args.slice(0, dashes - 1))
   }
+}
+
+/** In `--exec head -n 5`, either program could be meant, and Commander would take `-n 5` for `--max 5`. */
+function refuseOptionsAfterExec(args: readonly string[]): void {
+  const exec = args.findIndex((word) => word === '--exec' || word.startsWith('--exec='))
+  const option = args.slice(exec + 1).find((word) => /^-./.test(word))
+  if (exec < 0 || option === undefined || option === '--help') return
+  throw usage(
+    `${option} follows --exec; put chronik's options before --exec, and write "--exec -- PROGRAM ..." if the program has options`,
+  )
 }
 
 export function command(world: () => DataWorld = realDataWorld): Command {
@@ -113,8 +126,11 @@ export function command(world: () => DataWorld = realDataWorld): Command {
         const partitions = await partitionsOf(cluster, plan, suggested(here, given, 'topic list'))
         const { share } = plan
         if (share !== undefined) {
-          const reset = 'group reset-offsets --all-topics --to-earliest --execute'
-          const startEarliest = suggested(here, given, reset, share.groupId)
+          const startEarliest = (names: readonly string[]): string => {
+            const named = names.map((name) => `--topic ${name}`).join(' ')
+            const reset = `group reset-offsets ${named} --to-earliest --execute`
+            return suggested(here, given, reset, share.groupId)
+          }
           return new ShareWorker({
             world: here,
             cluster,

@@ -12,7 +12,9 @@ import {
   withCluster,
 } from '../cluster-access.ts'
 import type { DataWorld } from '../data-world.ts'
+import { groupConfigNotes } from '../group-config-notes.ts'
 import { withTarget } from '../kafka-spellings.ts'
+import { suggested } from '../suggestion.ts'
 import { textTable } from '../text-table.ts'
 
 interface Given extends AccessOptions {
@@ -35,18 +37,26 @@ export function alterGroupCommand(world: () => DataWorld): Command {
     .addHelpText('after', helpEnd)
     .action(async (name: string, given: Given) => {
       const { config = [], resetConfig = [] } = given
+      const configs = config.map((text) => assignment(text, '--config'))
       const changes = [
-        ...config.map((text) => assignment(text, '--config')),
+        ...configs,
         ...resetConfig.map((key): [string, null] => [key, null]),
       ]
       if (changes.length === 0) throw usage('nothing to change; give --config or --reset-config')
       const repeated = changes.find(([key], i) => changes.findIndex(([other]) => other === key) < i)
       if (repeated !== undefined) throw usage(`${repeated[0]} is given twice`)
       const here = world()
-      await withCluster(here, given, (cluster) =>
-        alterConfig(cluster, { type: 'group', name }, Object.fromEntries(changes)),
-      )
-      here.say(`altered ${name}`)
+      await withCluster(here, given, async (cluster) => {
+        await alterConfig(cluster, { type: 'group', name }, Object.fromEntries(changes))
+        here.say(`altered ${name}`)
+        const notes = await groupConfigNotes({
+          cluster,
+          groupId: name,
+          configs: new Map(configs),
+          suggest: (words, operand) => suggested(here, given, words, operand),
+        })
+        for (const note of notes) here.say(note)
+      })
     })
 }
 

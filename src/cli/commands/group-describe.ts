@@ -27,7 +27,8 @@ type QueueRow = QueueProgress & { readonly waiting: number | null }
 
 const helpEnd = `
 Lag counts neither transaction markers nor aborted records. For a share group, "waiting" and "in flight" are the unfinished records;
-"redelivered" and "dead-lettered" are totals since its offsets were last reset.`
+the other figures are totals since its offsets were last reset. "archived" counts the records that were rejected or ran out of
+attempts, and "dead-lettered" those among them that have a dead letter.`
 
 export function describeGroupCommand(world: () => DataWorld): Command {
   return withAccess(withTarget(new Command('describe'), 'group'))
@@ -108,15 +109,20 @@ function queueRow(one: QueueProgress): QueueRow {
 
 function queue(rows: readonly QueueRow[]): string {
   if (rows.length === 0) return 'the group has no offsets\n'
-  return textTable(
-    ['topic', 'partition', 'start', 'lag', 'waiting', 'in flight', 'redelivered', 'dead-lettered'],
-    rows.map(
-      ({ topic, partition, startOffset, lag, waiting, inFlight, redelivered, deadLettered }) =>
-        [topic, partition, startOffset, lag, waiting, inFlight, redelivered, deadLettered].map(
-          (cell) => cell ?? '-',
-        ),
-    ),
+  const totals = ['redelivered', 'archived', 'dead-lettered']
+  const table = textTable(
+    ['topic', 'partition', 'start', 'lag', 'waiting', 'in flight', ...totals],
+    rows.map((row) => {
+      const { topic, partition, startOffset, lag, waiting, inFlight } = row
+      const figures = [startOffset, lag, waiting, inFlight, row.redelivered, row.archived, row.deadLettered]
+      return [topic, partition, ...figures.map((cell) => cell ?? '-')]
+    }),
   )
+  const reasons = new Set(rows.flatMap(({ deadLetterError }) => deadLetterError ?? []))
+  const notes = [...reasons].map(
+    (reason) => `records are waiting for dead letters that can't be written: ${visibleText(reason)}\n`,
+  )
+  return [table, ...notes].join('\n')
 }
 
 function members(group: DescribedGroup): string {

@@ -48,6 +48,7 @@ function start(
   const taken = Promise.withResolvers<void>()
   let listener = (): void => undefined
   const world: DataWorld = {
+    programProblem: () => assert.fail('no program is run'),
     startJob: () => assert.fail('no program is run'),
     environment: { CHRONIK_BOOTSTRAP: node.bootstrap },
     env,

@@ -56,6 +56,64 @@ test('the exit code of a program accepts, releases or rejects, and its lock is r
   assert.match(said, /\n2 records accepted, 1 released, 1 rejected$/)
 })
 
+test('what is produced after a worker has announced its start is delivered', async () => {
+  await cluster.create('late', { partitions: 2 })
+  await chronik.out('produce late', { input: 'old\n' })
+  // A group that exists also starts at the end of a topic that is new to it.
+  await chronik.out('group reset-offsets old --share --topic jobs --to-latest --execute')
+  const { timers } = cluster.simulation.host('script').boot()
+  for (const group of ['fresh', 'old']) {
+    const worker = chronik.start(`consume late --share ${group} --max 1`)
+    for (let ms = 0; worker.said.length === 0; ms++) {
+      assert.ok(ms < 5000)
+      await cluster.settle(sleepBy(timers, 1))
+    }
+    assert.match(worker.said[0]!, /has not read late .*reset-offsets --topic late --to-earliest/)
+    await chronik.out('produce late', { input: 'new\n' })
+    assert.equal((await worker.result()).out, 'new\n')
+  }
+})
+
+test('a worker whose program cannot be run acquires no record', async () => {
+  await chronik.out('group reset-offsets typo --share --topic jobs --to-earliest --execute')
+  const programProblem = 'there is no such file'
+  const missing = await chronik.run('consume jobs --share typo --exec ./wrok', { programProblem })
+  assert.match(missing.said, /^can't run .\/wrok: there is no such file/)
+  const ambiguous = await chronik.run('consume jobs --share typo --exec head -n 5')
+  assert.deepEqual([missing.code, ambiguous.code], [1, 2])
+  assert.match(ambiguous.said, /^-n follows --exec/)
+})
+
+test('archived records and a missing dead-letter topic are reported', async () => {
+  await chronik.out('group reset-offsets picky --share --topic jobs --to-earliest --execute')
+  const startJob = () => ({ exit: Promise.resolve({ code: 65, signal: null }), kill: () => undefined })
+  await chronik.out('consume jobs --share picky --max 1 --exec reject', { startJob })
+  assert.match(await chronik.out('group describe picky'), / archived +dead-lettered\n.* 1 +0\n$/)
+  const alter = 'group alter picky --config errors.deadletterqueue.topic.name=dlq.picky'
+  assert.match((await chronik.run(alter)).said, /warning: topic dlq.picky does not exist/)
+  const worker = chronik.start('consume jobs --share picky --until-end --exec reject', { startJob })
+  await cluster.settle(sleepBy(cluster.simulation.host('operator').boot().timers, 3000))
+  const reason = /can't be written: Topic dlq.picky does not exist/
+  assert.equal(worker.said.filter((line) => reason.test(line)).length, 1)
+  assert.match(await chronik.out('group describe picky'), reason)
+  await cluster.create('dlq.picky')
+  assert.match((await chronik.run(alter)).said, /warning: topic dlq.picky takes no dead letters/)
+  await chronik.out('group alter picky --reset-config errors.deadletterqueue.topic.name')
+  assert.equal((await worker.result()).code, 0)
+})
+
+test('group configs that will have no effect are pointed out', async () => {
+  const said = async (line: string) => (await chronik.run(`group alter ${line}`)).said
+  await chronik.out('group reset-offsets begun --share --topic jobs --to-latest --execute')
+  assert.equal(await said('begun -c share.delivery.count.limit=3'), 'altered begun')
+  assert.match(await said('bgun -c share.delivery.count.limit=3'), /there is no group bgun yet/)
+  assert.match(await said('begun -c share.auto.offset.reset=earliest'), /does not move the start/)
+  assert.match(await said('begun -c consumer.session.timeout.ms=50000'), /begun is a share group/)
+  assert.match(await said('begun -c auto.offset.reset=earliest'), /mean share.auto.offset.reset\?/)
+  const classic = await chronik.run('consume jobs --group begun --until-end')
+  assert.match(classic.said, /the id belongs to a share group/)
+})
+
 test('a member of the consumer protocol keeps its position when another joins, and both are described', async () => {
   await cluster.create('two', { partitions: 2 })
   for (const p of [0, 1]) await chronik.out(`produce two --partition ${p}`, { input: `${p}\n` })

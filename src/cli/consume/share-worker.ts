@@ -1,9 +1,7 @@
 // `chronik consume --share`: a worker of a queue. It accepts a record only after printing it, or after a command has processed it.
 
 import { Failure } from '../../base/failure.ts'
-import { describeConfig } from '../../client/admin-configs.ts'
-import { describeGroup } from '../../client/admin-groups.ts'
-import { isTransient, KafkaError } from '../../client/client-error.ts'
+import { isTransient } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
 import { findShareOffsets } from '../../client/share/admin-share-offsets.ts'
@@ -14,6 +12,7 @@ import { REPEAT_MS } from '../../env/node/signals.ts'
 import { plural } from '../amounts.ts'
 import type { Plan, SharePlan } from '../consume-plan.ts'
 import type { DataWorld } from '../data-world.ts'
+import { type QueueNoticeOptions, QueueNotices } from './queue-notices.ts'
 
 /** EX_DATAERR of sysexits.h. Shells, interpreters and crashes do not exit with it by accident. */
 export const REJECT_EXIT_CODE = 65
@@ -30,13 +29,13 @@ export interface ShareWorkerOptions {
   readonly plan: Plan
   readonly share: SharePlan
   readonly partitions: readonly TopicPartition[]
-  /** The command that makes the group start at the earliest offset. */
-  readonly startEarliest: string
+  readonly startEarliest: QueueNoticeOptions['startEarliest']
 }
 
 export class ShareWorker {
   readonly #options: ShareWorkerOptions
   readonly #consumer: ShareConsumer
+  readonly #notices: QueueNotices
   readonly #counts = { accept: 0, release: 0, reject: 0 }
   #deliveries = 0
   #unconfirmed = 0
@@ -46,6 +45,7 @@ export class ShareWorker {
   constructor(options: ShareWorkerOptions) {
     const { cluster, plan, share, partitions } = options
     this.#options = options
+    this.#notices = new QueueNotices({ ...options, groupId: share.groupId })
     this.#consumer = new ShareConsumer(cluster, {
       groupId: share.groupId,
       topics: [...new Set(partitions.map(({ topic }) => topic))],
@@ -56,8 +56,14 @@ export class ShareWorker {
   }
 
   async run(): Promise<void> {
-    const { world, plan } = this.#options
-    if (!plan.quiet) await this.#explainStart()
+    const { world, plan, share } = this.#options
+    // Otherwise each start of a misconfigured worker would use up a delivery of a record.
+    if (share.command !== undefined) {
+      const { program } = share.command
+      const problem = await world.programProblem(program)
+      if (problem !== undefined) throw cannotRun(program, problem)
+    }
+    if (!plan.quiet) await this.#notices.findNewTopics()
     const off = world.onStop(() => this.#stop())
     try {
       await this.#work()
@@ -77,8 +83,10 @@ export class ShareWorker {
       }
       const wanted = share.command === undefined ? RECORDS_PER_POLL : 1
       const records = await this.#poll(Math.min(wanted, plan.max - this.#deliveries))
+      const isDone = records.length === 0 && plan.untilEnd && (await this.#isDrained())
+      await this.#notices.announceStart()
       if (records.length === 0) {
-        if (plan.untilEnd && (await this.#isDrained())) return
+        if (isDone) return
       } else if (share.command === undefined) {
         await this.#print(records.slice(0, plan.max - this.#deliveries))
       } else {
@@ -127,11 +135,7 @@ export class ShareWorker {
     this.#job = undefined
     const verdict = verdictOf(exit)
     await this.#acknowledge([record], verdict)
-    if (exit.error !== undefined) {
-      throw new Failure(
-        `can't run ${command.program}: ${exit.error} (--exec takes a program and its arguments as separate words, and uses no shell)`,
-      )
-    }
+    if (exit.error !== undefined) throw cannotRun(command.program, exit.error)
     if (verdict === 'accept' || plan.quiet) return
     const how = exit.code === null ? `was ended by ${exit.signal}` : `exited with ${exit.code}`
     world.say(
@@ -161,26 +165,9 @@ export class ShareWorker {
   async #isDrained(): Promise<boolean> {
     const { cluster, share, partitions } = this.#options
     const offsets = await findShareOffsets(cluster, share.groupId)
+    this.#notices.reportDeadLetters(offsets)
     const lags = new Map(offsets.map((one) => [keyOf(one), one.lag]))
     return partitions.every((partition) => lags.get(keyOf(partition)) === 0)
-  }
-
-  /** Unlike `chronik consume` otherwise, a new share group skips the records that are already there. */
-  async #explainStart(): Promise<void> {
-    const { world, cluster, share, startEarliest } = this.#options
-    try {
-      const name = share.groupId
-      const configs = await describeConfig(cluster, { type: 'group', name })
-      const reset = configs.find((config) => config.name === 'share.auto.offset.reset')
-      if (reset?.isDefault !== true || (await exists(cluster, name))) return
-      world.say(
-        `${name} is a new share group, so it receives only records that are produced from now on ` +
-          `(to include older records, stop its workers and run ${startEarliest})`,
-      )
-    } catch (error) {
-      // A worker needs no ACL for configs. Whatever else is wrong, joining the group reports it.
-      if (!(error instanceof KafkaError)) throw error
-    }
   }
 
   /** The first signal lets the current record finish; a second one gives up. */
@@ -205,19 +192,16 @@ export class ShareWorker {
   }
 }
 
+function cannotRun(program: string, problem: string): Failure {
+  return new Failure(
+    `can't run ${program}: ${problem} (--exec takes a program and its arguments as separate words, and uses no shell)`,
+  )
+}
+
 function verdictOf({ code }: ChildExit): Verdict {
   return code === 0 ? 'accept' : code === REJECT_EXIT_CODE ? 'reject' : 'release'
 }
 
 function placeOf({ topic, partition, offset }: SharedRecord): string {
   return `${topic}-${partition} at offset ${offset}`
-}
-
-async function exists(cluster: Cluster, groupId: string): Promise<boolean> {
-  try {
-    return (await describeGroup(cluster, groupId)).state !== 'Dead'
-  } catch (error) {
-    if (error instanceof KafkaError && error.error === 'GROUP_ID_NOT_FOUND') return false
-    throw error
-  }
 }

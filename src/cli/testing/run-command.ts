@@ -8,7 +8,7 @@ import { NodeNetwork } from '../../env/node/node-network.ts'
 import { placePrivateFile } from '../../env/node/private-file.ts'
 import { readSmallFile } from '../../env/small-file.ts'
 import { readSecretFile } from '../../env/node/secret-file.ts'
-import { startJob } from '../../env/node/run-job.ts'
+import { programProblem, startJob } from '../../env/node/run-job.ts'
 import { command as acl } from '../commands/acl.ts'
 import { command as backup } from '../commands/backup.ts'
 import { command as bench } from '../commands/bench.ts'
@@ -99,6 +99,7 @@ async function run(
     askSecret: secrets === undefined ? undefined : () => Promise.resolve(secrets.shift() ?? ''),
     readSecret: readSecretFile,
     startJob,
+    programProblem,
     onStop: (listener) => {
       stop = listener
       return () => undefined

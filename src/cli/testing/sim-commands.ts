@@ -16,6 +16,8 @@ export interface SimSetting {
   /** The reader of the output is gone. */
   readonly brokenPipe?: boolean
   readonly startJob?: DataWorld['startJob']
+  /** Why no program can be run. */
+  readonly programProblem?: string
 }
 
 export interface SimResult {
@@ -28,6 +30,8 @@ export interface SimResult {
 export interface SimProcess {
   /** Lets the time pass until the command has ended. */
   result(): Promise<SimResult>
+  /** The messages so far. */
+  readonly said: readonly string[]
   /** Ctrl-C. */
   stop(): void
   /** SIGKILL. */
@@ -88,6 +92,7 @@ export class SimCommands {
       ask: undefined,
       askSecret: undefined,
       startJob: setting.startJob ?? (() => assert.fail('no program is run')),
+      programProblem: () => Promise.resolve(setting.programProblem),
       onStop: (listener) => {
         onStop = listener
         return () => undefined
@@ -108,6 +113,7 @@ export class SimCommands {
         const code = await this.#cluster.settle(exit, 200_000)
         return { code, out: out.join(''), said: said.join('\n') }
       },
+      said,
       stop: () => onStop(),
       kill: () => host.kill(),
     }

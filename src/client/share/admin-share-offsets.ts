@@ -21,6 +21,8 @@ export interface QueueProgress extends TopicPartition {
   readonly redelivered: number | null
   readonly archived: number | null
   readonly deadLettered: number | null
+  /** Why dead letters can't be written now. Their records stay unfinished. */
+  readonly deadLetterError: string | null
 }
 
 export function findShareOffsets(cluster: Cluster, groupId: string): Promise<QueueProgress[]> {
@@ -52,6 +54,7 @@ export async function shareOffsetsAt(
           redelivered: known(one.redelivered),
           archived: known(one.archived),
           deadLettered: known(one.deadLettered),
+          deadLetterError: one.deadLetterError,
         }
       }),
     )

@@ -1,6 +1,8 @@
 // Runs a program to its end with some bytes as its standard input. No shell is involved; its output goes where ours goes.
 
 import { spawn } from 'node:child_process'
+import { access, constants, stat } from 'node:fs/promises'
+import { delimiter, join } from 'node:path'
 import type { ChildExit } from './child-process.ts'
 
 export interface JobSpec {
@@ -14,6 +16,29 @@ export interface JobSpec {
 export interface RunningJob {
   readonly exit: Promise<ChildExit>
   kill(): void
+}
+
+/** Why `startJob` would not find the program or could not run it; undefined if nothing is known against it. */
+export async function programProblem(program: string): Promise<string | undefined> {
+  if (program.includes('/')) return fileProblem(program)
+  const path = process.env['PATH']
+  // Without PATH, the operating system has its own list of directories.
+  if (path === undefined) return undefined
+  for (const directory of path.split(delimiter)) {
+    if ((await fileProblem(join(directory, program))) === undefined) return undefined
+  }
+  return 'there is no such program in PATH'
+}
+
+async function fileProblem(path: string): Promise<string | undefined> {
+  try {
+    await access(path, constants.X_OK)
+    return (await stat(path)).isFile() ? undefined : 'it is not a file'
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException
+    if (code === 'ENOENT') return 'there is no such file'
+    return code === 'EACCES' ? 'it is not executable' : message
+  }
 }
 
 export function startJob({ program, args, environment, input }: JobSpec): RunningJob {

@@ -22,6 +22,8 @@ const responsePartition = struct([
   field('redelivered', int64, { tag: 10_001, default: -1 }),
   field('deadLettered', int64, { tag: 10_002, default: -1 }),
   field('archived', int64, { tag: 10_003, default: -1 }),
+  // Why dead letters can't be written now.
+  field('deadLetterError', nullable(string), { tag: 10_004, default: null }),
 ])
 
 const responseTopic = struct([

@@ -26,7 +26,8 @@ const CONCURRENT_GROUPS = 16
 export class DescribeShareGroupOffsetsHandler implements ApiHandler<Request, Response> {
   readonly notes =
     "Any node responds. If a partition's leader is unavailable, its start offset is returned with a lag of -1. Tagged fields of " +
-    'each partition count the records that are in flight (10000), redelivered (10001), dead-lettered (10002) and archived (10003).'
+    'each partition count the records that are in flight (10000), redelivered (10001), dead-lettered (10002) and archived (10003), ' +
+    'and say why dead letters cannot be written (10004).'
   readonly #services: Services
 
   constructor(services: Services) {
@@ -146,9 +147,10 @@ function withState(figures: SharePartitionFigures): DescribedPartition {
     redelivered,
     deadLettered,
     archived,
+    deadLetterError,
   } = figures
   return {
     ...{ partitionIndex: partition, startOffset, leaderEpoch, lag, errorCode: ErrorCode.NONE },
-    ...{ inFlight, redelivered, deadLettered, archived },
+    ...{ inFlight, redelivered, deadLettered, archived, deadLetterError },
   }
 }

@@ -1,0 +1,85 @@
+// What a queue worker tells its user about the group: where a new group has started, and why the queue does not become empty.
+
+import { describeConfig } from '../../client/admin-configs.ts'
+import { isTransient, KafkaError } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
+import { findShareOffsets, type QueueProgress } from '../../client/share/admin-share-offsets.ts'
+import { plural } from '../amounts.ts'
+import type { DataWorld } from '../data-world.ts'
+
+export interface QueueNoticeOptions {
+  readonly world: Pick<DataWorld, 'say'>
+  readonly cluster: Cluster
+  readonly groupId: string
+  readonly partitions: readonly TopicPartition[]
+  /** The command that makes the group start at the earliest offset of these topics. */
+  readonly startEarliest: (topics: readonly string[]) => string
+}
+
+export class QueueNotices {
+  readonly #options: QueueNoticeOptions
+  /** The topics in which the group will start at the end, until that has been announced. */
+  #newTopics: readonly string[] = []
+  readonly #reportedReasons = new Set<string>()
+
+  constructor(options: QueueNoticeOptions) {
+    this.#options = options
+  }
+
+  /** Call it before joining. Unlike `chronik consume` otherwise, a share group skips the records that are already there. */
+  async findNewTopics(): Promise<void> {
+    const { cluster, groupId, partitions } = this.#options
+    try {
+      const configs = await describeConfig(cluster, { type: 'group', name: groupId })
+      const reset = configs.find(({ name }) => name === 'share.auto.offset.reset')
+      if (reset?.isDefault !== true) return
+    } catch (error) {
+      // A worker needs no ACL for configs. Whatever else is wrong, joining the group reports it.
+      if (error instanceof KafkaError) return
+      throw error
+    }
+    const offsets = await this.#offsets()
+    if (offsets === undefined) return
+    const known = new Set(offsets.filter(hasStarted).map(({ topic }) => topic))
+    this.#newTopics = [...new Set(partitions.map(({ topic }) => topic)).difference(known)]
+  }
+
+  /** A script may produce as soon as it sees the message, so it is printed only when every start offset is stored. */
+  async announceStart(): Promise<void> {
+    const { world, groupId, partitions, startEarliest } = this.#options
+    const topics = this.#newTopics
+    if (topics.length === 0) return
+    const started = new Set((await this.#offsets())?.filter(hasStarted).map(keyOf))
+    if (!partitions.every((one) => started.has(keyOf(one)))) return
+    this.#newTopics = []
+    const names = topics.length <= 3 ? topics.join(', ') : plural(topics.length, 'topic')
+    world.say(
+      `${groupId} has not read ${names} before, so it skips the existing records and receives those that are produced from now on ` +
+        `(to include older records, stop its workers and run ${startEarliest(topics)})`,
+    )
+  }
+
+  /** Each reason is reported once. */
+  reportDeadLetters(offsets: readonly QueueProgress[]): void {
+    for (const { deadLetterError: reason } of offsets) {
+      if (reason === null || this.#reportedReasons.has(reason)) continue
+      this.#reportedReasons.add(reason)
+      this.#options.world.say(`warning: waiting for dead letters that can't be written: ${reason}`)
+    }
+  }
+
+  /** Undefined if the cluster does not tell them now; the worker's own requests report why. */
+  async #offsets(): Promise<QueueProgress[] | undefined> {
+    try {
+      return await findShareOffsets(this.#options.cluster, this.#options.groupId)
+    } catch (error) {
+      if (error instanceof KafkaError || isTransient(error)) return undefined
+      throw error
+    }
+  }
+}
+
+function hasStarted({ startOffset }: QueueProgress): boolean {
+  return startOffset !== null
+}
