@@ -8,6 +8,7 @@ import { GroupConsumer } from '../../client/group-consumer.ts'
 import { findOffsets, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
 import { collect, withAccess, withCluster } from '../cluster-access.ts'
 import { type ConsumeOptions, partitionsOf, type Plan, planOf, startsOf } from '../consume-plan.ts'
+import { PendingOffsetsWait } from '../consume/pending-offsets.ts'
 import { REJECT_EXIT_CODE, ShareWorker } from '../consume/share-worker.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import type { DataWorld } from '../data-world.ts'
@@ -142,7 +143,7 @@ export function command(world: () => DataWorld = realDataWorld): Command {
         }
         try {
           const ends = await endsOf(here, cluster, { plan, given }, partitions)
-          await consume(here, cluster, plan, partitions, ends)
+          await consume(here, cluster, { plan, given }, partitions, ends)
         } catch (error) {
           if (!(error instanceof KafkaError) || error.error !== 'OFFSET_OUT_OF_RANGE') throw error
           const [topic = '', other] = topicsOf(partitions)
@@ -188,14 +189,14 @@ async function endsOf(
 async function consume(
   world: DataWorld,
   cluster: Cluster,
-  plan: Plan,
+  { plan, given }: { readonly plan: Plan; readonly given: ConsumeOptions },
   partitions: readonly TopicPartition[],
   endOf: ReadonlyMap<string, number>,
 ): Promise<void> {
   const source =
     plan.group === undefined
       ? await alone(cluster, plan, partitions)
-      : inGroup(world, cluster, { plan, partitions, groupId: plan.group })
+      : inGroup(world, cluster, { plan, given, partitions, groupId: plan.group })
   let stoppedAtMs: number | undefined
   const off = world.onStop(() => {
     const nowMs = world.env.clock.monotonicMs()
@@ -326,11 +327,14 @@ function inGroup(
   cluster: Cluster,
   about: {
     readonly plan: Plan
+    readonly given: ConsumeOptions
     readonly partitions: readonly TopicPartition[]
     readonly groupId: string
   },
 ): Source {
-  const { plan, partitions, groupId } = about
+  const { plan, given, partitions, groupId } = about
+  const listCommand = suggested(world, given, 'transaction list')
+  const pending = new PendingOffsetsWait(world, plan, groupId, listCommand)
   const consumer = new GroupConsumer(cluster, {
     groupId,
     topics: topicsOf(partitions),
@@ -348,6 +352,7 @@ function inGroup(
     poll: async (waitMs) => {
       if (!consumer.isStable) await commit()
       const records = await consumer.poll(waitMs)
+      pending.check(consumer.hasPendingOffsets)
       if (generation !== consumer.generation) printed.clear()
       generation = consumer.generation
       return records

@@ -38,10 +38,7 @@ export function alterGroupCommand(world: () => DataWorld): Command {
     .action(async (name: string, given: Given) => {
       const { config = [], resetConfig = [] } = given
       const configs = config.map((text) => assignment(text, '--config'))
-      const changes = [
-        ...configs,
-        ...resetConfig.map((key): [string, null] => [key, null]),
-      ]
+      const changes = [...configs, ...resetConfig.map((key): [string, null] => [key, null])]
       if (changes.length === 0) throw usage('nothing to change; give --config or --reset-config')
       const repeated = changes.find(([key], i) => changes.findIndex(([other]) => other === key) < i)
       if (repeated !== undefined) throw usage(`${repeated[0]} is given twice`)

@@ -114,13 +114,22 @@ function queue(rows: readonly QueueRow[]): string {
     ['topic', 'partition', 'start', 'lag', 'waiting', 'in flight', ...totals],
     rows.map((row) => {
       const { topic, partition, startOffset, lag, waiting, inFlight } = row
-      const figures = [startOffset, lag, waiting, inFlight, row.redelivered, row.archived, row.deadLettered]
+      const figures = [
+        startOffset,
+        lag,
+        waiting,
+        inFlight,
+        row.redelivered,
+        row.archived,
+        row.deadLettered,
+      ]
       return [topic, partition, ...figures.map((cell) => cell ?? '-')]
     }),
   )
   const reasons = new Set(rows.flatMap(({ deadLetterError }) => deadLetterError ?? []))
   const notes = [...reasons].map(
-    (reason) => `records are waiting for dead letters that can't be written: ${visibleText(reason)}\n`,
+    (reason) =>
+      `records are waiting for dead letters that can't be written: ${visibleText(reason)}\n`,
   )
   return [table, ...notes].join('\n')
 }

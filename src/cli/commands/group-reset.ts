@@ -206,7 +206,8 @@ export function hasMembers(
 ): Failure {
   const hosts = [...new Set(members.map(({ clientHost }) => clientHost.replace(/^\//, '')))]
   const where = hosts.length === 0 ? '' : `, at ${hosts.slice(0, 3).join(', ')}`
-  const timeout = type === 'classic' ? 'its session.timeout.ms' : `the group's ${type}.session.timeout.ms`
+  const timeout =
+    type === 'classic' ? 'its session.timeout.ms' : `the group's ${type}.session.timeout.ms`
   return new Failure(
     `group ${visibleText(groupId)} has ${plural(members.length, 'member')}${where}; stop its consumers before you ${what} ` +
       `(${suggested(world, given, 'group describe', groupId)} lists them; a killed consumer remains until ${timeout} expires)`,

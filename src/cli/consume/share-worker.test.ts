@@ -86,7 +86,10 @@ test('a worker whose program cannot be run acquires no record', async () => {
 
 test('archived records and a missing dead-letter topic are reported', async () => {
   await chronik.out('group reset-offsets picky --share --topic jobs --to-earliest --execute')
-  const startJob = () => ({ exit: Promise.resolve({ code: 65, signal: null }), kill: () => undefined })
+  const startJob = () => ({
+    exit: Promise.resolve({ code: 65, signal: null }),
+    kill: () => undefined,
+  })
   await chronik.out('consume jobs --share picky --max 1 --exec reject', { startJob })
   assert.match(await chronik.out('group describe picky'), / archived +dead-lettered\n.* 1 +0\n$/)
   const alter = 'group alter picky --config errors.deadletterqueue.topic.name=dlq.picky'

@@ -1,0 +1,40 @@
+// A member of a group cannot start while an open transaction holds offsets of that group (KIP-447). A killed application leaves
+// such a transaction behind for up to its timeout, so `chronik consume --group` says why it prints nothing.
+
+import { Failure } from '../../base/failure.ts'
+import { visibleText } from '../../base/visible-text.ts'
+import type { Plan } from '../consume-plan.ts'
+import type { DataWorld } from '../data-world.ts'
+
+/** A live application's transaction ends sooner, and is not worth a message. */
+const SILENT_MS = 1000
+
+export class PendingOffsetsWait {
+  readonly #world: DataWorld
+  readonly #plan: Plan
+  readonly #cause: string
+  #sinceMs: number | undefined
+  #hasSaid = false
+
+  /** `listCommand` lists the cluster's open transactions. */
+  constructor(world: DataWorld, plan: Plan, groupId: string, listCommand: string) {
+    this.#world = world
+    this.#plan = plan
+    this.#cause = `an open transaction that commits offsets of group ${visibleText(groupId)} (${listCommand} shows it)`
+  }
+
+  /** To be called after each poll. With --until-end, throws Failure once the wait has lasted for --timeout. */
+  check(isWaiting: boolean): void {
+    const nowMs = this.#world.env.clock.monotonicMs()
+    this.#sinceMs = isWaiting ? (this.#sinceMs ?? nowMs) : undefined
+    if (this.#sinceMs === undefined) return
+    const waitedMs = nowMs - this.#sinceMs
+    const { untilEnd, timeoutMs, quiet } = this.#plan
+    if (untilEnd && waitedMs >= timeoutMs) {
+      throw new Failure(`timed out after ${timeoutMs / 1000} s waiting for ${this.#cause}`)
+    }
+    if (waitedMs < SILENT_MS || this.#hasSaid || quiet) return
+    this.#hasSaid = true
+    this.#world.say(`waiting for ${this.#cause}`)
+  }
+}
