@@ -60,7 +60,9 @@ function handler<Request, Response>(
       '(without a generation, as by admin tools and by consumers that use `assign()`) loses its leader epoch: OffsetFetch ' +
       'returns -1 for it. A committed offset also loses its leader epoch if that epoch is higher than the current leader ' +
       'epoch of the partition. A leader epoch that is too high, or is committed from outside the group, may come from ' +
-      'another cluster, and would make consumers reset their position.',
+      'another cluster, and would make consumers reset their position. An OffsetFetch of all partitions with ' +
+      '`requireStable` also reports, as unstable, those whose first offset is in an open transaction. An empty member id in ' +
+      'OffsetFetch counts as no member.',
   }
 }
 

@@ -16,7 +16,8 @@ type Response = ResponseInputOf<typeof incrementalAlterConfigs>
 export class IncrementalAlterConfigsHandler implements ApiHandler<Request, Response> {
   readonly notes =
     'The operations SET, DELETE, APPEND and SUBTRACT, and `validateOnly`, are supported. ' +
-    "Setting a group's `errors.deadletterqueue.topic.name` also needs Write on that topic."
+    "Setting a group's `errors.deadletterqueue.topic.name` also needs Write on that topic. " +
+    'Unlike in Kafka, that name must be a legal topic name with the dead-letter prefix, and `streams.*` configs are rejected.'
   readonly #services: Services
 
   constructor(services: Services) {

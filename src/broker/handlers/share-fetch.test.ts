@@ -67,6 +67,7 @@ test('consumers share a partition, and only the holder of a lock acknowledges', 
   const [one, two] = [await member('one'), await member('two')]
   const first = await one.fetch({ maxRecords: 1 })
   assert.deepEqual([first.acquired, first.values], ['0-1#1', ['a', 'b']])
+  assert.equal(await two.acquire({ maxBytes: 0, maxWaitMs: 20 }), '', 'a fetch of 0 bytes')
   assert.equal(await two.acquire({ maxRecords: 2, shareAcquireMode: 1 }), '2-3#1')
   assert.equal(await two.acknowledge([[1, 3, ACCEPT]]), 'INVALID_RECORD_STATE')
   assert.equal(await two.acknowledge([[2, 3, RENEW]]), 'INVALID_REQUEST')

@@ -1,6 +1,6 @@
 // Classic groups as DescribeGroups shows them.
 
-import type { ErrorCode } from '../../protocol/error-codes.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ClassicGroup } from './classic-group.ts'
 import { NO_BYTES } from './classic-member.ts'
 import type { DescribeGroupsResponse } from '../group-api.ts'
@@ -14,10 +14,11 @@ export function describeClassicGroup(
   outcome: { readonly errorCode: ErrorCode; readonly errorMessage?: string },
 ): GroupDescription {
   const stable = group?.is('Stable') === true
+  const isAbsent = [ErrorCode.NONE, ErrorCode.GROUP_ID_NOT_FOUND].some((one) => one === outcome.errorCode)
   return {
     ...outcome,
     groupId,
-    groupState: group?.state ?? (outcome.errorCode === 0 ? 'Dead' : ''),
+    groupState: group?.state ?? (isAbsent ? 'Dead' : ''),
     protocolType: group?.protocolType ?? '',
     // Before a generation is complete there is neither a protocol nor an assignment.
     protocolData: stable ? (group.protocolName ?? '') : '',

@@ -7,6 +7,7 @@ import { GroupError } from '../group-batch.ts'
 import type { GroupHost } from '../group-host.ts'
 import type { Assignment } from '../heartbeat/assignment.ts'
 import { ConsumerGroup } from './consumer-group.ts'
+import { epochedPartitionsOf, groupedByTopic } from './reconcile.ts'
 
 export type ConsumerGroupDescription = ResponseInputOf<
   typeof consumerGroupDescribe
@@ -54,9 +55,18 @@ function descriptionOf(group: ConsumerGroup): ConsumerGroupDescription {
       ...member,
       memberId,
       memberEpoch: group.current(memberId).memberEpoch,
-      assignment: named(group.current(memberId).assignedPartitions),
+      assignment: named(ownedPartitions(group, memberId)),
       targetAssignment: named(group.target(memberId)),
       memberType: MEMBER_TYPE[member.classicMemberMetadata === null ? 'consumer' : 'classic'],
     })),
   }
+}
+
+/** A member owns a partition until it has reported it revoked. */
+function ownedPartitions(group: ConsumerGroup, memberId: string): Assignment {
+  const { assignedPartitions, partitionsPendingRevocation } = group.current(memberId)
+  if (partitionsPendingRevocation.length === 0) return assignedPartitions
+  return groupedByTopic(
+    epochedPartitionsOf([...assignedPartitions, ...partitionsPendingRevocation], 0),
+  )
 }

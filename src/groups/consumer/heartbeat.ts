@@ -9,7 +9,7 @@ import { checkLevel } from '../feature-level.ts'
 import type { GroupRequestContext } from '../group-api.ts'
 import { type GroupBatch, GroupError } from '../group-batch.ts'
 import type { GroupHost } from '../group-host.ts'
-import { isSubset } from '../heartbeat/assignment.ts'
+import { isSameAssignment, isSubset } from '../heartbeat/assignment.ts'
 import { ConsumerGroup } from './consumer-group.ts'
 import { checkHeartbeatRequest, type ConsumerHeartbeatRequest } from './heartbeat-request.ts'
 import { reconcileMember, replaceStaticMember, updateMember } from './members.ts'
@@ -192,14 +192,19 @@ function advance(
   const heartbeatIntervalMs = Math.ceil(
     Math.min(
       intervalMsOf(group, memberId, isFresh ? 0 : group.pacing.sinceChangeMs(memberId)),
-      awaitsTarget ? (targetInMs ?? Infinity) : Infinity,
+      awaitsTarget ? Math.max(WAITING_INTERVAL_MS, targetInMs ?? Infinity) : Infinity,
     ),
   )
+  // librdkafka waits only one heartbeat interval for a response, and does not ask again for what it missed.
+  const isUnconfirmed =
+    (isChanged || group.pacing.isUnconfirmed(memberId)) &&
+    (owned === null || !isSameAssignment(owned, assignedPartitions))
   batch.onAppended(() => {
     group.touch(memberId)
     group.inheritedMembers.delete(memberId)
     if (isFresh) group.pacing.changed(memberId)
     group.pacing.expect(memberId, heartbeatIntervalMs)
+    group.pacing.setUnconfirmed(memberId, isUnconfirmed)
     if (state !== UNREVOKED_PARTITIONS) group.rebalanceTimers.cancel(memberId)
     else if (isChanged || before.state !== state || !group.rebalanceTimers.has(memberId)) {
       group.rebalanceTimers.set(memberId, member.rebalanceTimeoutMs)
@@ -208,7 +213,7 @@ function advance(
   })
   // After an error or a timeout a client sends all fields again, and may have missed its assignment.
   const isFull = request.rebalanceTimeoutMs !== -1 && owned !== null
-  const assignment = isChanged || isFull || knownEpoch !== before.memberEpoch
+  const assignment = isChanged || isUnconfirmed || isFull || knownEpoch !== before.memberEpoch
   return {
     ...{ errorCode: ErrorCode.NONE, memberId, memberEpoch, heartbeatIntervalMs },
     assignment: assignment ? { topicPartitions: assignedPartitions } : null,

@@ -16,6 +16,7 @@ export class HeartbeatPacing {
   /** Both on the monotonic clock. */
   readonly #changedAtMs = new Map<string, number>()
   readonly #dueAtMs = new Map<string, number>()
+  readonly #unconfirmed = new Set<string>()
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -32,6 +33,16 @@ export class HeartbeatPacing {
 
   expect(memberId: string, intervalMs: number): void {
     this.#dueAtMs.set(memberId, this.#clock.monotonicMs() + intervalMs)
+  }
+
+  /** True from a change of the member's assignment until a heartbeat reports it as owned. Meanwhile every response repeats it. */
+  isUnconfirmed(memberId: string): boolean {
+    return this.#unconfirmed.has(memberId)
+  }
+
+  setUnconfirmed(memberId: string, isUnconfirmed: boolean): void {
+    if (isUnconfirmed) this.#unconfirmed.add(memberId)
+    else this.#unconfirmed.delete(memberId)
   }
 
   /** Negative if the heartbeat is late; undefined if this coordinator has not heard from the member. */
@@ -53,5 +64,6 @@ export class HeartbeatPacing {
   forget(memberId: string): void {
     this.#changedAtMs.delete(memberId)
     this.#dueAtMs.delete(memberId)
+    this.#unconfirmed.delete(memberId)
   }
 }

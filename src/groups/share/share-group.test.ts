@@ -58,6 +58,7 @@ test('wrong epochs, too many members and other types of group are refused', asyn
   assert.equal((await g.heartbeat('b')).errorCode, ErrorCode.GROUP_MAX_SIZE_REACHED)
   assert.equal((await g.heartbeat('a', { epoch: 0 })).errorCode, ErrorCode.NONE)
   assert.equal(await g.rig.commitOne(1), ErrorCode.GROUP_ID_NOT_FOUND)
+  assert.equal(await g.rig.fetchOne(), -1)
   assert.deepEqual((await g.rig.list({ typesFilter: ['Share'] })).groups, [
     { groupId: 'g', protocolType: 'share', groupState: 'Stable', groupType: 'share' },
   ])

@@ -87,8 +87,9 @@ export class ShareGroup extends HeartbeatGroup<ShareMember, ShareMemberAssignmen
     return ErrorCode.GROUP_ID_NOT_FOUND
   }
 
+  /** As in Kafka, OffsetFetch finds no offsets, and reports no error. */
   checkFetch(): ErrorCode {
-    return ErrorCode.GROUP_ID_NOT_FOUND
+    return ErrorCode.NONE
   }
 
   checkOffsetDelete(): ErrorCode {

@@ -195,7 +195,7 @@ export class ShareFetchOperation implements ShareWaiter {
       return true
     }
     for (const target of ready) {
-      if (maxRecords <= 0) break
+      if (maxRecords <= 0 || limits.maxBytes <= 0) break
       // ACLs may have changed while the request waited.
       const source = caller.access(target.of)
       if (typeof source === 'number') {

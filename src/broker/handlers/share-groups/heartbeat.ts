@@ -17,7 +17,8 @@ import { errorFieldsOf, onShareGroupCoordinator, shareGroupRefusal } from './coo
 export class ShareGroupHeartbeatHandler implements ApiHandler<Request, Response> {
   readonly notes =
     'The assignor is `simple`. While a new assignment is being prepared, members are given a shorter heartbeat interval than in ' +
-    'Kafka, so that they receive it sooner.'
+    'Kafka, so that they receive it sooner. A member that sends its previous epoch gets its assignment again. Epochs rise ' +
+    'faster than in Kafka, because each change of share partition state takes a new group epoch.'
   readonly #services: Services
 
   constructor(services: Services) {
