@@ -70,7 +70,8 @@ const guarantees = [
 const clientsIntro = [
   '`npm run compat` runs the clients in the following table, unmodified, against a node started from this repository. The main',
   'compatibility test produces every entry of a Debian package index with each client and each codec, and consumes the records with',
-  'each of the other clients.',
+  'each of the other clients. `npm run compat -- responses` sends the same scripted requests for groups, queues and transactions to',
+  'Kafka 4.4 and to Chronik, and compares the responses; `test/compat/responses/intended.ts` lists the differences with their reasons.',
 ].join('\n')
 
 const loginsIntro = [

@@ -20,6 +20,7 @@ import { codecSuite } from './suites/codec.ts'
 import { compactionSuite } from './suites/compaction.ts'
 import { configsSuite } from './suites/configs.ts'
 import { consoleSuite } from './suites/console.ts'
+import { consumerProtocolSuite } from './suites/consumer-protocol.ts'
 import { delegationTokensSuite } from './suites/delegation-tokens.ts'
 import { ecosystemSuite } from './suites/ecosystem.ts'
 import { groupsSuite } from './suites/groups.ts'
@@ -34,6 +35,8 @@ import { packagesSuite } from './suites/packages.ts'
 import { prometheusSuite } from './suites/prometheus.ts'
 import { quotasSuite } from './suites/quotas.ts'
 import { quickstartSuite } from './suites/quickstart.ts'
+import { responsesSuite } from './suites/responses.ts'
+import { shareConsumersSuite } from './suites/share-consumers.ts'
 import { shareToolsSuite } from './suites/share-tools.ts'
 import { storeSuites } from './suites/stores.ts'
 import { tieringSuite } from './suites/tiering.ts'
@@ -47,6 +50,9 @@ const suites: readonly Suite[] = [
   shareToolsSuite,
   groupsSuite,
   transactionsSuite,
+  consumerProtocolSuite,
+  shareConsumersSuite,
+  responsesSuite,
   compactionSuite,
   packagesSuite,
   prometheusSuite,

@@ -1,0 +1,135 @@
+// Three nodes, a topic that a producer keeps writing to, and the workers of one group that read it.
+
+import { writeFileSync } from 'node:fs'
+import path from 'node:path'
+import { addressesOf } from '../../../src/chaos/clients/addresses.ts'
+import { ClusterProcesses, PORTS } from '../../../src/chaos/processes/nodes.ts'
+import { sleep, waitFor } from '../../../src/chaos/processes/process.ts'
+import { createTopic } from '../../../src/client/admin-topics.ts'
+import { Cluster } from '../../../src/client/cluster.ts'
+import { Coordinator } from '../../../src/client/coordinator.ts'
+import { describeGroupsAt, type DescribedGroup } from '../../../src/client/group-descriptions.ts'
+import { Producer } from '../../../src/client/producer.ts'
+import { nodeEnv } from '../../../src/env/node/node-env.ts'
+import type { Context } from '../suite.ts'
+import { buildWorkers, Workers } from './workers.ts'
+
+export const TOPIC = 'work'
+export const GROUP = 'workers'
+export const TIMEOUT_MS = 120_000
+const PRODUCE_EVERY_MS = 200
+const RECORDS_AT_ONCE = 48
+const NODE_DOWN_MS = 3_000
+
+const SETTINGS = [
+  'offsets.topic.num.partitions=3',
+  'share.coordinator.state.topic.num.partitions=3',
+  ...['consumer', 'share'].flatMap((type) => [
+    `group.${type}.min.session.timeout.ms=15000`,
+    `group.${type}.session.timeout.ms=15000`,
+    `group.${type}.min.heartbeat.interval.ms=1000`,
+    `group.${type}.heartbeat.interval.ms=1000`,
+  ]),
+]
+
+export const recordKey = (record: { partition: number; offset: number }): string =>
+  `${record.partition}@${record.offset}`
+
+export class Trial {
+  readonly nodes: ClusterProcesses
+  readonly cluster: Cluster
+  readonly workers: Workers
+  /** The values of the acknowledged records, by `recordKey`. */
+  readonly produced = new Map<string, string>()
+  readonly #directory: string
+  readonly #producer: Producer
+  #producing: NodeJS.Timeout | undefined
+  #produceFailure: unknown
+
+  private constructor(directory: string, portBase: number) {
+    const settings = SETTINGS.flatMap((setting) => ['--set', setting])
+    this.#directory = directory
+    this.nodes = new ClusterProcesses({ directory, nodes: 3, portBase, settings })
+    const bootstrap = this.nodes.bootstrap()
+    this.cluster = new Cluster(nodeEnv(), { bootstrap: addressesOf(bootstrap) })
+    this.#producer = new Producer(this.cluster, { deliveryTimeoutMs: TIMEOUT_MS })
+    this.workers = new Workers({ bootstrap, topic: TOPIC, group: GROUP })
+  }
+
+  /** The trial is closed when the suite ends. */
+  static async open(context: Context, name: string, partitions: number): Promise<Trial> {
+    await buildWorkers()
+    const trial = new Trial(path.join(context.directory, name), await context.freePorts(PORTS))
+    context.afterSuite(() => trial.#close())
+    await trial.nodes.open()
+    await createTopic(trial.cluster, { name: TOPIC, partitions, replicationFactor: 3 })
+    return trial
+  }
+
+  startProducing(partitions: number, valueOf: (index: number) => string): void {
+    let index = 0
+    this.#producing = setInterval(() => {
+      for (let i = 0; i < RECORDS_AT_ONCE; i++) {
+        const value = valueOf(index++)
+        this.#producer
+          .send({ topic: TOPIC, partition: i % partitions, key: null, value: Buffer.from(value) })
+          .then(
+            (record) => this.produced.set(recordKey(record), value),
+            (error: unknown) => (this.#produceFailure ??= error),
+          )
+      }
+    }, PRODUCE_EVERY_MS)
+  }
+
+  async stopProducing(): Promise<void> {
+    clearInterval(this.#producing)
+    await this.#producer.flush()
+    if (this.#produceFailure !== undefined) throw this.#produceFailure
+  }
+
+  async describeGroup(): Promise<DescribedGroup & { readonly coordinator: number }> {
+    const coordinator = new Coordinator(this.cluster, GROUP)
+    return coordinator.call({ timeoutMs: TIMEOUT_MS, repeatable: true }, async (connection) => {
+      const group = (await describeGroupsAt(connection, [GROUP])).get(GROUP)!
+      if (group instanceof Error) throw group
+      return { ...group, coordinator: coordinator.nodeId! }
+    })
+  }
+
+  /** Kills the node with SIGKILL, and starts it again after the others have had time to take over. */
+  async crash(nodeId: number): Promise<void> {
+    await this.nodes.kill(nodeId)
+    await sleep(NODE_DOWN_MS)
+    await this.nodes.start(nodeId)
+  }
+
+  /** Waits until every running worker has reported an event of this type since the call. */
+  async untilAllReport(type: 'read' | 'accepted'): Promise<void> {
+    const sinceMs = Date.now()
+    for (const worker of this.workers.running) {
+      await this.until(`${worker.name} to report "${type}"`, () =>
+        this.workers.events.some(
+          (event) => event.timeMs > sinceMs && event.worker === worker.name && event.type === type,
+        ),
+      )
+    }
+  }
+
+  /** Fails early if a worker ends by itself. */
+  async until(what: string, isDone: () => boolean | Promise<boolean>): Promise<void> {
+    await waitFor(what, TIMEOUT_MS, async () => {
+      if (this.workers.running.length > 0 && (await isDone())) return true
+      await sleep(250)
+      return undefined
+    })
+  }
+
+  async #close(): Promise<void> {
+    clearInterval(this.#producing)
+    this.#producer.abort()
+    this.cluster.close()
+    await Promise.all([this.workers.close(), this.nodes.close()])
+    const lines = this.workers.events.map((event) => Object.values(event).join(' '))
+    writeFileSync(path.join(this.#directory, 'events.txt'), lines.join('\n'))
+  }
+}

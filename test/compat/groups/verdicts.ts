@@ -1,0 +1,94 @@
+// The invariants of consumer groups and share groups, judged from the events that their members reported.
+// Each function returns the violations.
+
+import { recordKey } from './trial.ts'
+import type { WorkerEvent } from './workers.ts'
+
+/**
+ * A client may hand out a record that it fetched before a leader change, after another member has accepted the new leader's delivery.
+ * Workers poll without pause, so that happens within this time.
+ */
+const CLIENT_BUFFER_MS = 2_000
+
+/** A worker owns a partition from `assigned` until `revoked` or its death. */
+export function doubleOwners(events: readonly WorkerEvent[]): string[] {
+  const terms: { worker: string; partition: number; fromMs: number; toMs: number }[] = []
+  for (const { worker, type, partition, timeMs } of events) {
+    if (type === 'assigned') terms.push({ worker, partition, fromMs: timeMs, toMs: Infinity })
+    if (type !== 'revoked' && type !== 'killed') continue
+    for (const term of terms) {
+      if (term.worker === worker && (type === 'killed' || term.partition === partition))
+        term.toMs = Math.min(term.toMs, timeMs)
+    }
+  }
+  return terms.flatMap((one, index) =>
+    terms
+      .slice(index + 1)
+      .filter((other) => other.partition === one.partition && other.worker !== one.worker)
+      .filter((other) => Math.max(one.fromMs, other.fromMs) < Math.min(one.toMs, other.toMs))
+      .map((other) => `two owners: ${JSON.stringify(one)} and ${JSON.stringify(other)}`),
+  )
+}
+
+export function recordsWith(
+  type: WorkerEvent['type'],
+  events: readonly WorkerEvent[],
+): Set<string> {
+  return new Set(events.filter((event) => event.type === type).map(recordKey))
+}
+
+/**
+ * A kill can swallow the confirmation of an acceptance, so the attempt counts here. The caller checks that the group has no lag,
+ * which shows that the broker, too, takes the record for finished.
+ */
+export function unfinishedRecords(
+  produced: Iterable<string>,
+  events: readonly WorkerEvent[],
+  deadLetters: ReadonlySet<string>,
+): string[] {
+  const attempted = recordsWith('accepting', events)
+  return [...produced]
+    .filter((key) => !attempted.has(key) && !deadLetters.has(key))
+    .map((key) => `${key} was neither accepted nor dead-lettered`)
+}
+
+/** After a confirmed acceptance a record is not delivered, accepted again or dead-lettered. */
+export function revivedRecords(
+  events: readonly WorkerEvent[],
+  deadLetters: ReadonlySet<string>,
+): string[] {
+  const violations: string[] = []
+  const accepted = new Map<string, WorkerEvent>()
+  for (const event of events.toSorted((a, b) => a.timeMs - b.timeMs)) {
+    const key = recordKey(event)
+    const first = accepted.get(key)
+    if (first === undefined) {
+      if (event.type !== 'accepted') continue
+      accepted.set(key, event)
+      if (deadLetters.has(key)) violations.push(`${key} was accepted and dead-lettered`)
+      continue
+    }
+    const afterMs = event.timeMs - first.timeMs
+    if (event.type === 'accepted' || (event.type === 'read' && afterMs > CLIENT_BUFFER_MS)) {
+      violations.push(
+        `${key} was ${event.type} by ${event.worker} ${afterMs} ms after ${first.worker} had accepted it`,
+      )
+    }
+  }
+  return violations
+}
+
+/** For the report: deliveries that `revivedRecords` puts down to a client's buffer are among these. */
+export function readsAfterAcceptance(events: readonly WorkerEvent[]): number {
+  const accepted = events.filter(({ type }) => type === 'accepted')
+  const acceptedMs = new Map(accepted.map((event) => [recordKey(event), event.timeMs]))
+  return events.filter(
+    (event) =>
+      event.type === 'read' && event.timeMs > (acceptedMs.get(recordKey(event)) ?? Infinity),
+  ).length
+}
+
+export function assertNone(violations: readonly string[]): void {
+  if (violations.length === 0) return
+  throw new Error(`${violations.length} violations:\n${violations.slice(0, 10).join('\n')}`)
+}

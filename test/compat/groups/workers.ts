@@ -1,0 +1,117 @@
+// Group members of several client libraries, each in a process of its own.
+//
+// A worker's arguments are PROTOCOL BOOTSTRAP TOPIC GROUP. It leaves the group when its standard input ends, and prints one line
+// for each event: `TIME_MS TYPE PARTITION OFFSET`. A share consumer acknowledges a record as its value says: ACCEPT, RELEASE or REJECT.
+
+import path from 'node:path'
+import { LineProgram } from '../../../src/chaos/processes/line-program.ts'
+import { buildGoProgram, builtFrom, javaClasses, kafkaLibraries, newestPython } from '../install.ts'
+
+export type Library = 'java' | 'librdkafka' | 'franz-go' | 'platformatic'
+export type Protocol = 'classic' | 'consumer' | 'share'
+
+export interface WorkerEvent {
+  readonly worker: string
+  /** The wall clock, which all workers share. */
+  readonly timeMs: number
+  /** `accepting` precedes the acknowledgement, and `accepted` follows its confirmation. The runner adds `killed`. */
+  readonly type: 'assigned' | 'revoked' | 'read' | 'accepting' | 'accepted' | 'killed'
+  readonly partition: number
+  readonly offset: number
+}
+
+export interface Subscription {
+  readonly bootstrap: string
+  readonly topic: string
+  readonly group: string
+}
+
+const here = (file: string): string => path.join(import.meta.dirname, file)
+const goWorker = (): string => builtFrom('go-worker', ['go/go.mod', 'go/main.go'].map(here))
+
+export async function buildWorkers(): Promise<void> {
+  const failure = await buildGoProgram(here('go'), goWorker())
+  if (failure !== undefined) throw new Error(failure)
+}
+
+function commandOf(library: Library): string[] {
+  switch (library) {
+    case 'java': {
+      const classpath = `${javaClasses()}:${path.join(kafkaLibraries, '*')}`
+      const small = ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xmx128m']
+      const quiet = '-Dorg.apache.logging.log4j.level=OFF'
+      return ['java', ...small, quiet, '-cp', classpath, 'GroupWorker']
+    }
+    case 'librdkafka':
+      return [newestPython, here('worker.py')]
+    case 'franz-go':
+      return [goWorker()]
+    case 'platformatic':
+      return [process.execPath, here('worker-platformatic.ts')]
+  }
+}
+
+export interface Worker {
+  readonly name: string
+  readonly library: Library
+  readonly protocol: Protocol
+}
+
+export class Workers {
+  readonly events: WorkerEvent[] = []
+  readonly #subscription: Subscription
+  readonly #programs = new Map<Worker, LineProgram>()
+  #started = 0
+  #failure: Error | undefined
+
+  constructor(subscription: Subscription) {
+    this.#subscription = subscription
+  }
+
+  /** Oldest first. Throws if a worker has ended by itself. */
+  get running(): Worker[] {
+    if (this.#failure !== undefined) throw this.#failure
+    return [...this.#programs.keys()]
+  }
+
+  start(library: Library, protocol: Protocol): Worker {
+    const worker = { name: `${library}-${protocol}-${++this.#started}`, library, protocol }
+    const { bootstrap, topic, group } = this.#subscription
+    const program = new LineProgram({
+      name: worker.name,
+      command: [...commandOf(library), protocol, bootstrap, topic, group],
+      onLine: (line) => {
+        const [timeMs, type, partition, offset] = line.split(' ')
+        this.events.push({
+          worker: worker.name,
+          timeMs: Number(timeMs),
+          type: type as WorkerEvent['type'],
+          partition: Number(partition),
+          offset: Number(offset),
+        })
+      },
+      onFailure: (error) => (this.#failure ??= error),
+    })
+    this.#programs.set(worker, program)
+    return worker
+  }
+
+  /** Kills the worker with SIGKILL, and starts another of its kind. */
+  async replace(worker: Worker): Promise<void> {
+    await this.#programs.get(worker)?.close()
+    this.#programs.delete(worker)
+    const killed = { type: 'killed', partition: -1, offset: -1 } as const
+    this.events.push({ worker: worker.name, timeMs: Date.now(), ...killed })
+    this.start(worker.library, worker.protocol)
+  }
+
+  /** The worker leaves its group and exits. */
+  async stop(worker: Worker): Promise<void> {
+    await this.#programs.get(worker)?.finish()
+    this.#programs.delete(worker)
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#programs.values()].map((program) => program.close()))
+  }
+}

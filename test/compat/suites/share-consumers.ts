@@ -1,0 +1,124 @@
+// Ten share consumers of three client libraries on three nodes. A consumer is killed every 5 s, and a node every 30 s.
+// COMPAT_SHARE_SECONDS says for how long (default 40).
+
+import { sleep } from '../../../src/chaos/processes/process.ts'
+import { alterConfig } from '../../../src/client/admin-configs.ts'
+import { createTopic } from '../../../src/client/admin-topics.ts'
+import { Consumer } from '../../../src/client/consumer.ts'
+import { findShareOffsets } from '../../../src/client/share/admin-share-offsets.ts'
+import { check } from '../clients/host.ts'
+import { GROUP, TIMEOUT_MS, Trial } from '../groups/trial.ts'
+import {
+  assertNone,
+  readsAfterAcceptance,
+  recordsWith,
+  revivedRecords,
+  unfinishedRecords,
+} from '../groups/verdicts.ts'
+import type { Library } from '../groups/workers.ts'
+import type { Suite } from '../suite.ts'
+
+const PARTITIONS = 3
+const CONSUMERS = 10
+const LIBRARIES: readonly Library[] = ['franz-go', 'librdkafka', 'java']
+const DEAD_LETTERS = 'dlq.work'
+const CONSUMER_KILL_MS = 5_000
+const NODE_KILL_MS = 30_000
+
+/** The tests build on each other. */
+export const shareConsumersSuite: Suite = {
+  name: 'share-consumers',
+  needs: ['java', 'python-newest', 'go'],
+  async tests(context) {
+    if (context.server.kind !== 'chronik') return []
+    const killsMs = 1000 * Number(process.env['COMPAT_SHARE_SECONDS'] ?? 40)
+    check(killsMs >= NODE_KILL_MS, 'COMPAT_SHARE_SECONDS must be a number of at least 30')
+    const trial = await Trial.open(context, 'share-consumers', PARTITIONS)
+    return [
+      { name: 'ten consumers of three libraries share three partitions', run: () => start(trial) },
+      { name: 'consumers and nodes are killed', run: () => kill(trial, killsMs) },
+      { name: 'every record is accepted once, or dead-lettered', run: () => judge(trial) },
+    ].map((test) => ({ ...test, timeoutMs: killsMs + 2 * TIMEOUT_MS }))
+  },
+}
+
+function verdictOf(index: number): string {
+  if (index % 101 === 100) return 'REJECT'
+  return index % 199 === 198 ? 'RELEASE' : 'ACCEPT'
+}
+
+async function start(trial: Trial): Promise<void> {
+  const configs = { 'errors.deadletterqueue.group.enable': 'true' }
+  await createTopic(trial.cluster, { name: DEAD_LETTERS, partitions: 1, configs })
+  await alterConfig(
+    trial.cluster,
+    { type: 'group', name: GROUP },
+    {
+      'share.auto.offset.reset': 'earliest',
+      'share.record.lock.duration.ms': '15000',
+      'errors.deadletterqueue.topic.name': DEAD_LETTERS,
+    },
+  )
+  trial.startProducing(PARTITIONS, verdictOf)
+  for (let i = 0; i < CONSUMERS; i++) trial.workers.start(LIBRARIES[i % LIBRARIES.length]!, 'share')
+  await trial.untilAllReport('accepted')
+}
+
+async function kill(trial: Trial, forMs: number): Promise<void> {
+  const startMs = Date.now()
+  const every = async (intervalMs: number, act: (round: number) => Promise<void>) => {
+    for (let round = 1; round * intervalMs <= forMs; round++) {
+      await sleep(Math.max(0, startMs + round * intervalMs - Date.now()))
+      await act(round)
+    }
+  }
+  const { ids } = trial.nodes
+  await Promise.all([
+    every(CONSUMER_KILL_MS, () => trial.workers.replace(trial.workers.running[0]!)),
+    every(NODE_KILL_MS, (round) => trial.crash(ids[round % ids.length]!)),
+  ])
+  await trial.untilAllReport('accepted')
+}
+
+async function judge(trial: Trial): Promise<void> {
+  const { workers, produced } = trial
+  await trial.stopProducing()
+  await trial.until('a lag of 0', async () => {
+    const offsets = await findShareOffsets(trial.cluster, GROUP)
+    return offsets.length === PARTITIONS && offsets.every(({ lag }) => lag === 0)
+  })
+  await Promise.all(workers.running.map((worker) => workers.stop(worker)))
+  const deadLetters = await readDeadLetters(trial)
+  assertNone([
+    ...unfinishedRecords(produced.keys(), workers.events, deadLetters),
+    ...revivedRecords(workers.events, deadLetters),
+  ])
+  const confirmed = recordsWith('accepted', workers.events).size
+  console.log(
+    `        ${produced.size} records: ${confirmed} confirmed acceptances, ${deadLetters.size} dead-lettered, ` +
+      `${readsAfterAcceptance(workers.events)} reads after a confirmed acceptance`,
+  )
+}
+
+/** The keys of the records that have a dead letter. */
+async function readDeadLetters(trial: Trial): Promise<Set<string>> {
+  const partition = { topic: DEAD_LETTERS, partition: 0 }
+  const consumer = new Consumer(trial.cluster)
+  consumer.assign([{ ...partition, from: 'beginning' }])
+  const keys = new Set<string>()
+  let next = 0
+  do {
+    for (const { headers, offset } of await consumer.poll(1_000)) {
+      const header = (name: string): string => {
+        const found = headers.find(
+          ({ key }) => Buffer.from(key).toString() === `__dlq.errors.${name}`,
+        )
+        return Buffer.from(found?.value ?? []).toString()
+      }
+      keys.add(`${header('partition')}@${header('offset')}`)
+      next = offset + 1
+    }
+  } while (next !== consumer.highWatermark(partition))
+  consumer.close()
+  return keys
+}
