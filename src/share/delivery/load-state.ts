@@ -14,6 +14,14 @@ import {
 import type { ShareStateClient } from '../state/state-client.ts'
 import { newStateCommand, type ReportedState, StateCommandKind } from '../state/state-commands.ts'
 
+/** The error code is Kafka's, which clients retry. */
+export const NO_SHARE_STATE: ShareOutcome = {
+  errorCode: ErrorCode.UNKNOWN_SERVER_ERROR,
+  errorMessage:
+    'The share group has no state for this partition. Join the group and subscribe to the topic first. ' +
+    "If a loss in __share_group_state was accepted, reset the group's offsets.",
+}
+
 export interface StateLoad {
   readonly id: SharePartitionId
   readonly leaderEpoch: number
@@ -62,12 +70,5 @@ function loadProblem(errorCode: ErrorCode): ShareOutcome {
   if (errorCode === ErrorCode.FENCED_LEADER_EPOCH) {
     return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null }
   }
-  if (errorCode !== ErrorCode.GROUP_ID_NOT_FOUND) return SHARE_SUCCESS
-  // Kafka's code, which clients retry.
-  return {
-    errorCode: ErrorCode.UNKNOWN_SERVER_ERROR,
-    errorMessage:
-      'The share group has no state for this partition. Join the group and subscribe to the topic first. ' +
-      "If a loss in __share_group_state was accepted, reset the group's offsets.",
-  }
+  return errorCode === ErrorCode.GROUP_ID_NOT_FOUND ? NO_SHARE_STATE : SHARE_SUCCESS
 }

@@ -20,7 +20,7 @@ import type { Acknowledgement } from './acknowledgements.ts'
 import type { Acquisition } from './acquisition.ts'
 import type { DeliveredBatches, OfferedBatch } from './cached-read.ts'
 import { type DeliveryRules, type DeliveryTime, DeliveryWindow } from './delivery-window.ts'
-import { loadShareState } from './load-state.ts'
+import { loadShareState, NO_SHARE_STATE } from './load-state.ts'
 import type { ShareReadCache } from './read-cache.ts'
 import { ShareReader } from './share-reader.ts'
 import { StateWriter } from './state-writer.ts'
@@ -48,6 +48,8 @@ interface Loaded {
 }
 
 const LOAD_RETRY_MS = 200
+/** While the group has no state for the partition, the delay doubles up to this. Members are assigned only partitions with state. */
+const NO_STATE_RETRY_MS_MAX = 5000
 /** An idle share partition learns within this time that its state was reset or deleted. */
 const VERIFY_INTERVAL_MS = 10_000
 /** Batches without anything to deliver that one fetch passes before it yields to the event loop. */
@@ -70,6 +72,7 @@ export class SharePartition {
   #loaded: Loaded | undefined
   #isLoading = false
   #loadProblem = SHARE_SUCCESS
+  #loadRetryMs = LOAD_RETRY_MS
   #sessions = 0
   #verifiedMs = 0
   #wakeTimer: Timer | undefined
@@ -289,8 +292,12 @@ export class SharePartition {
     void loadShareState(load).then((result) => {
       if (this.#closed) return
       if ('stateEpoch' in result) return this.#activate(result)
+      const isStillMissing = result === NO_SHARE_STATE && this.#loadProblem === NO_SHARE_STATE
+      this.#loadRetryMs = isStillMissing
+        ? Math.min(2 * this.#loadRetryMs, NO_STATE_RETRY_MS_MAX)
+        : LOAD_RETRY_MS
       this.#loadProblem = result
-      this.#timer = env.timers.after(LOAD_RETRY_MS, () => {
+      this.#timer = env.timers.after(this.#loadRetryMs, () => {
         this.#isLoading = false
         if (this.#waiters.size > 0) this.load()
         else this.#closeIfUnused()

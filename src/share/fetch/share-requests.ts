@@ -40,7 +40,7 @@ export interface ShareRequestResult extends ShareOutcome {
 }
 
 export interface ShareRequestsOptions {
-  readonly cluster: Pick<ShareCluster, 'brokerConfigs'>
+  readonly cluster: Pick<ShareCluster, 'brokerConfigs' | 'topicById'>
   readonly partitions: SharePartitions
   readonly bounds: BoundLog
   readonly longPoll: LongPoll
@@ -59,7 +59,7 @@ export class ShareRequests {
 
   constructor(options: ShareRequestsOptions) {
     this.#options = options
-    this.sessions = new ShareSessions(() => options.cluster.brokerConfigs(), options.bounds)
+    this.sessions = new ShareSessions(options.cluster, options.bounds)
   }
 
   /** The session and the acknowledgements take effect before it returns, so requests of one connection keep their order. */

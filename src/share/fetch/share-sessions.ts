@@ -1,15 +1,19 @@
 // Share sessions (KIP-932): the partitions that a member fetches from this node, and the share partitions in which it may hold locks.
 // A session ends when its client closes it or its connection is lost, and its records are released then.
 
-import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import type { BoundLog } from '../../env/bound-log.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ShareSessionEpoch } from '../../protocol/messages/share-acknowledge.ts'
 import type { ShareTopicPartition } from '../../protocol/share-state-port.ts'
 import type { SharePartition } from '../delivery/share-partition.ts'
-import type { ShareOutcome } from '../ports.ts'
+import type { ShareCluster, ShareOutcome } from '../ports.ts'
 
 const EPOCH_MAX = 2 ** 31 - 1
+/**
+ * Per session. They can't be dropped, because this node's metadata may be behind the client's, and a client names a partition only
+ * once. With the default limits, those of all sessions together stay below `chronik.share.session.partitions.max`.
+ */
+const UNKNOWN_PARTITIONS_MAX = 100
 
 /** A session's use of a share partition. */
 export interface ShareAttachment {
@@ -101,13 +105,13 @@ export interface SessionRequest {
 }
 
 export class ShareSessions {
-  readonly #configs: () => BrokerConfigs
+  readonly #cluster: Pick<ShareCluster, 'brokerConfigs' | 'topicById'>
   readonly #bounds: BoundLog
   readonly #all = new Map<string, ShareSession>()
   #partitionCount = 0
 
-  constructor(configs: () => BrokerConfigs, bounds: BoundLog) {
-    this.#configs = configs
+  constructor(cluster: Pick<ShareCluster, 'brokerConfigs' | 'topicById'>, bounds: BoundLog) {
+    this.#cluster = cluster
     this.#bounds = bounds
   }
 
@@ -160,6 +164,7 @@ export class ShareSessions {
     const sessions = this.#all.size + (known === undefined ? 1 : 0)
     const partitions = this.#partitionCount - (known?.partitions.size ?? 0) + added.length
     return (
+      this.#refusalOfUnknown(added, []) ??
       this.#refusalAbove('group.share.max.share.sessions', sessions) ??
       this.#refusalAbove('chronik.share.session.partitions.max', partitions)
     )
@@ -167,7 +172,7 @@ export class ShareSessions {
 
   #refusalToContinue(
     known: ShareSession | undefined,
-    { epoch, added }: SessionRequest,
+    { epoch, added, forgotten }: SessionRequest,
   ): ShareOutcome | undefined {
     if (known === undefined)
       return { errorCode: ErrorCode.SHARE_SESSION_NOT_FOUND, errorMessage: null }
@@ -177,17 +182,34 @@ export class ShareSessions {
       return { errorCode: ErrorCode.INVALID_SHARE_SESSION_EPOCH, errorMessage }
     }
     const fresh = added.filter((partition) => !known.partitions.has(topicPartitionKey(partition)))
-    return this.#refusalAbove(
-      'chronik.share.session.partitions.max',
-      this.#partitionCount + fresh.length,
+    if (fresh.length === 0) return undefined
+    const kept = new Map(known.partitions)
+    for (const partition of forgotten) kept.delete(topicPartitionKey(partition))
+    return (
+      this.#refusalOfUnknown(fresh, kept.values()) ??
+      this.#refusalAbove('chronik.share.session.partitions.max', this.#partitionCount + fresh.length)
     )
+  }
+
+  /** Only a request that adds an unknown partition is refused, so the deletion of a topic ends no session. */
+  #refusalOfUnknown(
+    added: readonly ShareTopicPartition[],
+    kept: Iterable<ShareTopicPartition>,
+  ): ShareOutcome | undefined {
+    const isUnknown = ({ topicId, partition }: ShareTopicPartition): boolean =>
+      partition < 0 || partition >= (this.#cluster.topicById(topicId)?.partitionCount ?? 0)
+    const count = added.filter(isUnknown).length
+    if (count === 0 || count + [...kept].filter(isUnknown).length <= UNKNOWN_PARTITIONS_MAX)
+      return undefined
+    const errorMessage = `A share session may have at most ${UNKNOWN_PARTITIONS_MAX} partitions that do not exist. Refresh the metadata.`
+    return { errorCode: ErrorCode.SHARE_SESSION_LIMIT_REACHED, errorMessage }
   }
 
   #refusalAbove(
     setting: 'group.share.max.share.sessions' | 'chronik.share.session.partitions.max',
     count: number,
   ): ShareOutcome | undefined {
-    const max = this.#configs()[setting]
+    const max = this.#cluster.brokerConfigs()[setting]
     if (count <= max) return undefined
     this.#bounds.refused('a share session', setting, max)
     const errorMessage = `This node has reached its limit of ${max} (${setting}).`
