@@ -182,8 +182,10 @@ export class ShareLeaderCalls {
     if (source === undefined || (await source.confirmLeadership()) !== ErrorCode.NONE)
       return UNKNOWN
     const isolation = this.#cluster.groupConfigs(id.groupId)['share.isolation.level']
+    const from = Math.max(startOffset, source.logStartOffset)
+    // Deleted offsets are skipped too.
     const skipped =
-      startOffset < 0 ? 0 : await source.countSkipped(startOffset, isolation === 'read_committed')
+      startOffset < 0 ? 0 : from - startOffset + (await source.countSkipped(from, isolation === 'read_committed'))
     const loaded = this.#partitions().get(id)
     return {
       skipped,

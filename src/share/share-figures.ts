@@ -9,6 +9,7 @@ import type { ReportedState } from './state/state-commands.ts'
 /** Counts are of offsets, less known markers. -1: the start offset is not chosen yet, or the partition's leader did not respond. */
 export interface SharePartitionFigures extends ShareTopicPartition, DeliveryTotals {
   readonly topic: string
+  /** Not below the log start offset, although the stored one follows that only while the group has consumers. */
   readonly startOffset: number
   readonly leaderEpoch: number
   /** The high watermark. */
@@ -53,7 +54,8 @@ export function shareFiguresOf(
   state: ReportedState,
   leader: LeaderFigures,
 ): SharePartitionFigures {
-  const { topicId, partition, startOffset, leaderEpoch, archivingCount, totals } = state
+  const { topicId, partition, leaderEpoch, archivingCount, totals } = state
+  const startOffset = state.startOffset < 0 ? state.startOffset : Math.max(state.startOffset, leader.logStartOffset)
   const { endOffset, inFlight, deadLetterError } = leader
   const lag = shareLag(state, leader)
   return {

@@ -39,7 +39,7 @@ export interface ShareMetricSources {
   readonly cacheBytes: () => number
   /** The high watermark of a partition, wherever it is led; undefined: not known. */
   readonly endOf: (topic: string, partition: number) => number | undefined
-  /** A lower bound of the offsets ahead for which no record is delivered. */
+  /** A lower bound of the offsets ahead for which no record is delivered, including those below the log start offset. */
   readonly skippedFrom: (position: SharePosition) => number
 }
 

@@ -80,7 +80,7 @@ export function declareClusterMetrics(metrics: Metrics, parts: ClusterParts): vo
   })
   share.declareMetrics(metrics, {
     endOf: (topic, partition) => ends.of(topic, partition),
-    skippedFrom: (position) => skipped.of(position),
+    skippedFrom: (position) => skipped.withDeleted(position),
   })
 }
 

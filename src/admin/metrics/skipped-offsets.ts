@@ -39,17 +39,18 @@ interface Query {
   readonly offsets: readonly number[]
 }
 
-/** The RPC's response is a JSON array with one for each query; null where the partition has had no transaction, or is not here. */
+/** The RPC's response is a JSON array with one for each query; null where the partition has no offsets to skip, or is not here. */
 interface Counts {
   /** As `skippedTail`; it also serves offsets that were committed after the count. */
   readonly tail: readonly [from: number, to: number]
-  /** By the reader's offset. */
+  readonly logStart: number
+  /** By the reader's offset; counted from `logStart` where that is higher. */
   readonly skipped: Readonly<Record<number, number>>
 }
 
 const RESPONSE_MS_MAX = 1_000
 const QUERIES_PER_CALL = 1_000
-/** Counts that may read the log, per scrape and node. Further readers are spared only the tail. */
+/** Counts that may read the log, per scrape and node. For further readers only the tail is subtracted. */
 const READS_MAX = 200
 /** In steps of `Turns`. */
 const STEPS_PER_POSITION = 0.1
@@ -70,13 +71,23 @@ export class SkippedOffsets {
     return this.#counts.refresh()
   }
 
-  of({ topic, partition, offset, readCommitted }: ReaderPosition): number {
-    const topicId = this.#options.controller.image.topics.get(topic)?.id
-    if (topicId === undefined) return 0
-    const counts = this.#counts.value?.get(keyOf({ topicId, partition, readCommitted }))
+  of(position: ReaderPosition): number {
+    const counts = this.#countsOf(position)
+    return counts === undefined ? 0 : skippedFrom(counts, position.offset)
+  }
+
+  /** Also counts the offsets below the log start offset, which a share group skips. */
+  withDeleted(position: ReaderPosition): number {
+    const counts = this.#countsOf(position)
     if (counts === undefined) return 0
-    const [from, to] = counts.tail
-    return Math.max(counts.skipped[offset] ?? 0, to - Math.max(from, offset))
+    const from = Math.max(position.offset, counts.logStart)
+    return from - position.offset + skippedFrom(counts, position.offset, from)
+  }
+
+  #countsOf({ topic, partition, readCommitted }: ReaderPosition): Counts | undefined {
+    const topicId = this.#options.controller.image.topics.get(topic)?.id
+    if (topicId === undefined) return undefined
+    return this.#counts.value?.get(keyOf({ topicId, partition, readCommitted }))
   }
 
   async #measure(): Promise<ReadonlyMap<string, Counts>> {
@@ -107,7 +118,7 @@ export class SkippedOffsets {
       if (position === undefined || topic === undefined) continue
       const { partition, readCommitted, offset } = position
       const local = partitions.getById(topic.id, partition)
-      if (local?.producers.state.ledger.isUnused === true) continue
+      if (local !== undefined && skipsNothing(local, [offset])) continue
       const fresh = { topicId: topic.id, partition, readCommitted, offsets: [] }
       const query = queries.get(keyOf(fresh)) ?? fresh
       query.offsets.push(offset)
@@ -142,22 +153,37 @@ export class SkippedOffsets {
     let readsLeft = READS_MAX
     for await (const query of new Turns(this.#options.timers).each(queries)) {
       const partition = this.#options.partitions.getById(query.topicId, query.partition)
-      if (partition === undefined || partition.producers.state.ledger.isUnused) {
+      if (partition === undefined || skipsNothing(partition, query.offsets)) {
         results.push(null)
         continue
       }
       const { readCommitted } = query
+      const { logStart } = partition.log
+      if (partition.producers.state.ledger.isUnused) {
+        results.push({ tail: [0, 0], logStart, skipped: {} })
+        continue
+      }
       const tail: Counts['tail'] = readCommitted ? skippedTail(partition) : [0, 0]
       const recordsEnd = readCommitted ? tail[0] : partition.log.highWatermark
       const skipped: Record<number, number> = {}
       for (const offset of new Set(query.offsets)) {
-        if (offset >= recordsEnd || readsLeft-- <= 0) continue
-        skipped[offset] = await countSkipped(partition, offset, readCommitted)
+        const from = Math.max(offset, logStart)
+        if (from >= recordsEnd || readsLeft-- <= 0) continue
+        skipped[offset] = await countSkipped(partition, from, readCommitted)
       }
-      results.push({ tail, skipped })
+      results.push({ tail, logStart, skipped })
     }
     return results
   }
+}
+
+function skipsNothing({ producers, log }: Partition, offsets: readonly number[]): boolean {
+  return producers.state.ledger.isUnused && offsets.every((offset) => offset >= log.logStart)
+}
+
+/** For the reader at `offset`. The tail counts from `tailFrom` on. */
+function skippedFrom({ tail: [from, to], skipped }: Counts, offset: number, tailFrom = offset): number {
+  return Math.max(skipped[offset] ?? 0, to - Math.max(from, tailFrom))
 }
 
 function keyOf({ topicId, partition, readCommitted }: Omit<Query, 'offsets'>): string {

@@ -1,4 +1,4 @@
-// The lag metric leaves out transaction markers also where the group's coordinator has no replica of the partition.
+// The lag metrics leave out transaction markers, and a share group's deleted records, also where the group's coordinator has no replica of the partition.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -29,5 +29,31 @@ test('a group that has read everything has no lag, whichever node holds the part
     assert.equal(await lagOf(topic), 2)
     await chronik.out(`${reset} 3`)
     assert.equal(await lagOf(topic), 0)
+  }
+})
+
+test('deleted records are not the lag of an idle share group, whichever node holds the partition', async () => {
+  const config = {
+    'transaction.state.log.num.partitions': '1',
+    'share.coordinator.state.topic.num.partitions': '1',
+    'offsets.topic.num.partitions': '1',
+  }
+  const cluster = await SimCluster.start({ config })
+  const chronik = new SimCommands(cluster)
+  const all = [1, 2, 3].map((id) => cluster.node(id).metrics)
+  for (const [topic, id, option] of [
+    ['plain-1', 1, '--quiet'],
+    ['plain-2', 2, '--quiet'],
+    ['marked', 3, '--transaction'],
+  ] as const) {
+    await cluster.create(topic, { assignments: [[id]] })
+    await chronik.out(`produce ${topic} ${option}`, { input: 'a\nb\nc\n' })
+    await chronik.out(`group reset-offsets ${topic} --share --topic ${topic} --to-earliest --execute`)
+    await chronik.out(`topic trim ${topic} --before 2 --yes`)
+    const { progress } = JSON.parse(await chronik.out(`group describe ${topic} --json`))
+    assert.partialDeepStrictEqual(progress, [{ startOffset: 2, lag: 1 }])
+    await cluster.settle(Promise.all(all.map((metrics) => metrics.refresh())))
+    const lags = all.map((metrics) => metrics.sum('chronik_share_lag_records', { topic }))
+    assert.deepEqual(lags.toSorted((a, b) => a - b), [0, 0, 1])
   }
 })
