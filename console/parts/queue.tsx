@@ -14,7 +14,7 @@ const FIGURES = [
 ] as const
 
 export function QueueTotals({ queue }: { readonly queue: QueueFigures }) {
-  const { archived, deadLettered } = queue
+  const { archived, deadLettered, deadLetterError } = queue
   const dropped = archived === null || deadLettered === null ? 0 : archived - deadLettered
   return (
     <>
@@ -29,6 +29,9 @@ export function QueueTotals({ queue }: { readonly queue: QueueFigures }) {
           </div>
         ))}
       </dl>
+      {deadLetterError !== null && (
+        <Caveat>Messages are waiting for dead letters that cannot be written: {deadLetterError}</Caveat>
+      )}
       {dropped > 0 && (
         <Caveat>
           {many(dropped, 'message was', 'messages were')} archived without a dead letter. Failed

@@ -79,12 +79,13 @@ async function shareRows(here: Here, { groupId }: DescribedGroup): Promise<Offse
       redelivered: figures.redelivered,
       archived: figures.archived,
       deadLettered: figures.deadLettered,
+      deadLetterError: figures.deadLetterError,
     },
   }))
 }
 
 export function queueTotals(rows: readonly OffsetRow[]): QueueFigures {
-  const total = (name: keyof QueueFigures): number | null =>
+  const total = (name: Exclude<keyof QueueFigures, 'deadLetterError'>): number | null =>
     sumOfKnown(rows.map(({ queue }) => queue?.[name] ?? null))
   return {
     waiting: total('waiting'),
@@ -92,5 +93,6 @@ export function queueTotals(rows: readonly OffsetRow[]): QueueFigures {
     redelivered: total('redelivered'),
     archived: total('archived'),
     deadLettered: total('deadLettered'),
+    deadLetterError: rows.flatMap(({ queue }) => queue?.deadLetterError ?? [])[0] ?? null,
   }
 }

@@ -17,8 +17,8 @@ export interface Lags {
 }
 
 /**
- * A ListOffsets request names a partition once, so each distinct offset takes a request. Those nearest to the end are asked for. A
- * group further back is spared what the next one ahead of it skips, which is a lower bound.
+ * A ListOffsets request names a partition once, so each distinct offset takes a request. Those nearest to the end are asked for. For a
+ * group further back, the count of the next offset ahead of it is subtracted, which is a lower bound.
  */
 const OFFSETS_PER_PARTITION_MAX = 8
 

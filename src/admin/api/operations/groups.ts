@@ -31,6 +31,10 @@ const queueFigures = named(
         'The total of records that were rejected or ran out of delivery attempts, with or without a dead letter.',
       ),
       deadLettered: figure('The total of archived records that have a dead letter.'),
+      deadLetterError: about(
+        'Why dead letters cannot be written; null if nothing prevents it. In the totals, the reason of the first such partition.',
+        z.nullable(z.string()),
+      ),
     }),
   ),
 )
