@@ -63,6 +63,9 @@ const configs = (operation: AclOperation): NeedsOfEach => ({
   cluster: [operation],
 })
 
+/** Write is needed on the dead-letter topic that a group's configs name. */
+const changedConfigs: NeedsOfEach = { ...configs(alterConfigs), topic: [alterConfigs, write] }
+
 export function servedApis(services: Services): readonly ServedApi[] {
   const versions = new ApiVersionsHandler(services, () => advertised(table))
   const table: ApiTable = {
@@ -164,12 +167,12 @@ function topicApis(services: Services) {
       each: configs(describeConfigs),
     }),
     AlterConfigs: served(APIS.AlterConfigs, new AlterConfigsHandler(services), {
-      each: configs(alterConfigs),
+      each: changedConfigs,
     }),
     IncrementalAlterConfigs: served(
       APIS.IncrementalAlterConfigs,
       new IncrementalAlterConfigsHandler(services),
-      { each: configs(alterConfigs) },
+      { each: changedConfigs },
     ),
     ListConfigResources: served(
       APIS.ListConfigResources,

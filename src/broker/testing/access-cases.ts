@@ -37,6 +37,8 @@ const ofNodeAndGroup = [
   { resourceType: 4, resourceName: '1', configs: [] },
   { resourceType: 32, resourceName: 'g', configs: [] },
 ]
+const deadLetterTopic = { name: 'errors.deadletterqueue.topic.name', configOperation: 0, value: 'dlq.g' }
+const withDeadLetterTopic = [{ resourceType: 32, resourceName: 'g', configs: [deadLetterTopic] }]
 const member = { groupId: 'g', memberId: 'm', generationId: 1 }
 const producer = { transactionalId: 'x', producerId: 1, producerEpoch: 0 }
 const shared = [{ topicName: 'there', partitions: [] }]
@@ -226,6 +228,7 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
   AlterConfigs: [
     { request: { resources: configured, validateOnly: true }, refused: [TOPIC] },
     { request: { resources: ofNodeAndGroup, validateOnly: true }, refused: [CLUSTER, GROUP] },
+    { request: { resources: withDeadLetterTopic, validateOnly: true }, refused: [GROUP] },
   ],
   DescribeLogDirs: [{ request: { topics: null }, refused: [CLUSTER] }],
   CreatePartitions: [
@@ -278,6 +281,7 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
   IncrementalAlterConfigs: [
     { request: { resources: configured, validateOnly: true }, refused: [TOPIC] },
     { request: { resources: ofNodeAndGroup, validateOnly: true }, refused: [CLUSTER, GROUP] },
+    { request: { resources: withDeadLetterTopic, validateOnly: true }, refused: [GROUP] },
   ],
   ListPartitionReassignments: [{ request: { topics: null }, refused: [CLUSTER] }],
   OffsetDelete: [
