@@ -5,6 +5,7 @@ import type { Cluster, TopicInfo } from '../client/cluster.ts'
 import type { ConsumedRecord } from '../client/consumer.ts'
 import type { Isolation } from '../client/consumer-options.ts'
 import { offsetsOfLast } from '../client/last-records.ts'
+import { offsetsOfLastUncommitted } from '../client/last-uncommitted.ts'
 import type { StartFrom, TopicPartition } from '../client/partition-offsets.ts'
 import { wholeNumber } from '../base/given-values.ts'
 import { type AccessOptions, timeMs, timeoutMsOf } from './cluster-access.ts'
@@ -207,15 +208,15 @@ function patternOf(text: string): RegExp {
   }
 }
 
-/** Where to begin in each partition. */
+/** Where to begin in each partition. Without a reader's `isolation`, `last` counts open transactions but not aborted ones. */
 export async function startsOf(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
   from: Place,
-  isolation: Isolation = 'read_uncommitted',
+  isolation?: Isolation,
 ): Promise<(TopicPartition & { readonly from: StartFrom })[]> {
   if (typeof from !== 'object' || !('last' in from))
     return partitions.map((at) => ({ ...at, from }))
-  const offsets = await offsetsOfLast(cluster, partitions, from.last, isolation)
+  const offsets = isolation === 'read_uncommitted' ? await offsetsOfLastUncommitted(cluster, partitions, from.last) : await offsetsOfLast(cluster, partitions, from.last, isolation ?? 'read_uncommitted')
   return partitions.map((at, i) => ({ ...at, from: { offset: offsets[i]! } }))
 }

@@ -12,8 +12,10 @@ import {
 import type { DescribedGroup } from '../../client/group-descriptions.ts'
 import { byTopic, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
 import { findShareOffsets, type QueueProgress } from '../../client/share/admin-share-offsets.ts'
+import { findHeldPartitions } from '../../client/transactions/held-partitions.ts'
 import { type AccessOptions, withAccess, withCluster } from '../cluster-access.ts'
 import type { DataWorld } from '../data-world.ts'
+import { heldBackNote } from '../held-back-note.ts'
 import { withTarget } from '../kafka-spellings.ts'
 import { suggested } from '../suggestion.ts'
 import { type Cell, textTable } from '../text-table.ts'
@@ -40,14 +42,17 @@ export function describeGroupCommand(world: () => DataWorld): Command {
       const here = world()
       await withCluster(here, given, async (cluster) => {
         const group = await describeGroup(cluster, groupId)
-        const show = (progress: readonly unknown[], tables: () => string[]): Promise<void> =>
-          here.output.write(
-            given.json === true
-              ? `${JSON.stringify({ ...group, progress })}\n`
-              : [headOf(group), ...(given.members === true ? [members(group)] : tables())].join(
-                  '\n',
-                ),
-          )
+        const show = async (
+          progress: readonly (GroupProgress | QueueRow)[],
+          tables: () => string[],
+        ): Promise<void> => {
+          const heldBack = await findHeldPartitions(cluster, progress.filter(({ lag }) => (lag ?? 0) > 0))
+          if (given.json === true)
+            return here.output.write(`${JSON.stringify({ ...group, progress, heldBack })}\n`)
+          const note = heldBackNote(heldBack, suggested(here, given, 'transaction list'))
+          const body = given.members === true ? [members(group)] : tables()
+          return here.output.write([headOf(group), ...body, ...note].join('\n'))
+        }
         if (group.type === 'share') {
           const rows = (await findShareOffsets(cluster, groupId)).map(queueRow).toSorted(byPlace)
           // A partition has any number of members, so they get a table of their own.

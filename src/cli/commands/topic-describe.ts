@@ -7,10 +7,13 @@ import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { type PartitionSizes, sizesOf } from '../../client/log-dirs.ts'
 import { findOffsets, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
+import { findHeldPartitions, type HeldPartition } from '../../client/transactions/held-partitions.ts'
 import { bytesText, plural } from '../amounts.ts'
 import { type AccessOptions, withAccess, withCluster } from '../cluster-access.ts'
 import type { DataWorld } from '../data-world.ts'
+import { heldBackNote } from '../held-back-note.ts'
 import { withTarget } from '../kafka-spellings.ts'
+import { suggested } from '../suggestion.ts'
 import { textTable } from '../text-table.ts'
 
 interface DescribeOptions extends AccessOptions {
@@ -27,8 +30,9 @@ export function describeCommand(world: () => DataWorld): Command {
       const here = world()
       await withCluster(here, given, async (cluster) => {
         const description = await describeTopic(cluster, name)
+        const note = heldBackNote(description.heldBack, suggested(here, given, `transaction list --topic ${name}`))
         if (given.json === true) await here.output.write(`${JSON.stringify(description)}\n`)
-        else await here.output.write(described(description))
+        else await here.output.write([described(description), ...note].join('\n'))
       })
     })
 }
@@ -39,6 +43,8 @@ interface TopicDescription {
   readonly partitions: readonly PartitionDescription[]
   /** Those that are set on the topic. */
   readonly configs: Readonly<Record<string, string | null>>
+  /** The partitions with an open transaction; null if that is not known. */
+  readonly heldBack: readonly HeldPartition[] | null
 }
 
 interface PartitionDescription extends Partial<Placed> {
@@ -91,6 +97,7 @@ async function describeTopic(cluster: Cluster, name: string): Promise<TopicDescr
     configs: Object.fromEntries(
       configs.filter((entry) => !entry.isDefault).map((entry) => [entry.name, entry.value]),
     ),
+    heldBack: await findHeldPartitions(cluster, all),
   }
 }
 

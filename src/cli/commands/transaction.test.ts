@@ -72,6 +72,14 @@ test('the transaction of a killed producer is shown with what it holds back, and
   const stopped = await chronik.run('consume held --until-end')
   assert.equal(stopped.out, 'before\n')
   assert.match(stopped.said, /open transaction in held-0 at offset 1/)
+  await chronik.out('consume held --group waiting --until-end')
+  const note = /\nan open transaction holds back .* in held-0 at offset 1 \("chronik transaction list/
+  for (const line of ['topic describe held', 'group describe waiting']) {
+    assert.match(await chronik.out(line), note)
+    assert.deepEqual(JSON.parse(await chronik.out(`${line} --json`)).heldBack, [
+      { topic: 'held', partition: 0, lastStableOffset: 1 },
+    ])
+  }
   assert.match(await chronik.out('transaction list'), /\nloader +Ongoing .* held-0 at 1\n$/)
   assert.equal(await chronik.out('transaction list --topic whole'), '')
   assert.deepEqual(JSON.parse(await chronik.out('transaction describe loader --json')).partitions, [
@@ -80,6 +88,9 @@ test('the transaction of a killed producer is shown with what it holds back, and
   assert.match((await chronik.run('transaction abort loader')).said, /nothing was aborted/)
   await chronik.out('transaction abort loader --yes')
   assert.equal(await chronik.out('consume held --from -2 --until-end'), 'before\nafter\n')
+  for (const [count, out] of ['', 'after\n', 'x\nafter\n', 'before\nx\nafter\n'].entries())
+    assert.equal(await chronik.out(`consume held --uncommitted --from -${count} --until-end`), out)
+  assert.doesNotMatch(await chronik.out('topic describe held'), /open transaction/)
   assert.match((await chronik.run('transaction abort loader --yes')).said, /no open transaction/)
   assert.match((await chronik.run('transaction describe other')).said, /no transactional id other/)
 })
