@@ -30,7 +30,9 @@ export function QueueTotals({ queue }: { readonly queue: QueueFigures }) {
         ))}
       </dl>
       {deadLetterError !== null && (
-        <Caveat>Messages are waiting for dead letters that cannot be written: {deadLetterError}</Caveat>
+        <Caveat>
+          Messages are waiting for dead letters that cannot be written: {deadLetterError}
+        </Caveat>
       )}
       {dropped > 0 && (
         <Caveat>

@@ -369,7 +369,7 @@ export class ClientConnection {
     this.#knowsRequests = true
   }
 
-  /** The request that the next one waits for has taken its place. */
+  /** The request that the next one waits for has been accepted. */
   #accepted(): void {
     const slot = this.#slots.at(-1)
     if (slot?.blocks !== true || slot.answer !== undefined) return

@@ -217,6 +217,9 @@ export async function startsOf(
 ): Promise<(TopicPartition & { readonly from: StartFrom })[]> {
   if (typeof from !== 'object' || !('last' in from))
     return partitions.map((at) => ({ ...at, from }))
-  const offsets = isolation === 'read_uncommitted' ? await offsetsOfLastUncommitted(cluster, partitions, from.last) : await offsetsOfLast(cluster, partitions, from.last, isolation ?? 'read_uncommitted')
+  const offsets =
+    isolation === 'read_uncommitted'
+      ? await offsetsOfLastUncommitted(cluster, partitions, from.last)
+      : await offsetsOfLast(cluster, partitions, from.last, isolation ?? 'read_uncommitted')
   return partitions.map((at, i) => ({ ...at, from: { offset: offsets[i]! } }))
 }

@@ -1,4 +1,4 @@
-// Administration of groups of every type: list, describe, how far each came, delete.
+// Administration of groups of every type: list, describe, offsets and lag, delete.
 
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { deleteGroups } from '../protocol/messages/delete-groups.ts'

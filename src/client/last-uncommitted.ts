@@ -21,7 +21,10 @@ export async function offsetsOfLastUncommitted(
   partitions: readonly TopicPartition[],
   count: number,
 ): Promise<number[]> {
-  const ends = await findOffsets(cluster, partitions.map((one) => ({ ...one, at: 'end' })))
+  const ends = await findOffsets(
+    cluster,
+    partitions.map((one) => ({ ...one, at: 'end' })),
+  )
   if (count === 0) return ends.map(({ offset }) => offset)
   // The results are not below these.
   const lows = await offsetsOfLast(cluster, partitions, count, 'read_uncommitted')
@@ -50,13 +53,17 @@ async function recordOffsetsIn(
   const { clock } = cluster.env
   const ends = new Map(tails.map((tail) => [keyOf(tail), tail.end]))
   const offsets = new Map(tails.map((tail): [string, number[]] => [keyOf(tail), []]))
-  const consumer = new Consumer(cluster, { isolation: 'read_uncommitted', onOutOfRange: 'beginning' })
+  const consumer = new Consumer(cluster, {
+    isolation: 'read_uncommitted',
+    onOutOfRange: 'beginning',
+  })
   consumer.assign(tails.map((tail) => ({ ...tail, from: { offset: tail.from } })))
   try {
-    for (let progressMs = clock.monotonicMs(); consumer.assignment.length > 0; ) {
+    for (let progressMs = clock.monotonicMs(); consumer.assignment.length > 0;) {
       const records = await consumer.poll(POLL_MS)
       for (const record of records) {
-        if (record.offset < ends.get(keyOf(record))!) offsets.get(keyOf(record))!.push(record.offset)
+        if (record.offset < ends.get(keyOf(record))!)
+          offsets.get(keyOf(record))!.push(record.offset)
       }
       const done = consumer.consumed().filter((at) => at.offset >= ends.get(keyOf(at))!)
       consumer.remove(done)

@@ -25,7 +25,7 @@ export interface FoundOffset extends TopicPartition {
   readonly offset: number
   /** Of the record found by time; otherwise -1. */
   readonly timestampMs: number
-  /** How many offsets from `lagFrom` up to `offset` are neither markers nor aborted records; -1 if not asked or not told. */
+  /** How many offsets from `lagFrom` up to `offset` are neither markers nor aborted records; -1 if not requested or not reported. */
   readonly lag: number
 }
 
@@ -80,7 +80,7 @@ export async function findOffsets(
   })
 }
 
-/** The lag of a reader at `position`. Where the broker does not tell it, markers and aborted records count. */
+/** The lag of a reader at `position`. Where the broker does not report it, markers and aborted records count. */
 export function lagBehind(end: Pick<FoundOffset, 'offset' | 'lag'>, position: number): number {
   return end.lag >= 0 ? end.lag : Math.max(0, end.offset - position)
 }

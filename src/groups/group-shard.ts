@@ -29,7 +29,7 @@ export interface GroupShardOptions extends GroupCoordinatorOptions {
 export interface OffsetCommit extends CommitClaim {
   readonly groupId: string
   readonly offsets: readonly CommittedEntry[]
-  /** A restore commits whoever is a member. */
+  /** A restore's commit skips the membership check. */
   readonly isOfRestore: boolean
   readonly transaction?: CoordinatorWriteOptions['transaction']
 }

@@ -45,8 +45,8 @@ export async function commitGroupOffsets(
 }
 
 /**
- * Clients may have heard of a new topic before this node has, and take its refusal for final. Without a controller this node may not have
- * heard either that a topic was recreated, and would drop its offsets when it does.
+ * A client's metadata may have a new topic before this node's does, and clients treat a refusal as final. Without a controller this node may not
+ * know that a topic was recreated either, and would drop its offsets when it finds out.
  */
 export function needsCatchUp(
   { topics }: Pick<OffsetCommitRequest, 'topics'>,

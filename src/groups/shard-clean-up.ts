@@ -60,7 +60,7 @@ export class ShardCleanUp {
   }
 
   /**
-   * Offsets of topics that were deleted while nobody coordinated, whether or not others have their names by now. Offsets are accepted
+   * Offsets of topics that were deleted while the shard had no coordinator, even if their names were reused. Offsets are accepted
    * only for topics that exist, so a topic was deleted if metadata that is newer than this leadership lacks it.
    */
   async #dropDeleted(): Promise<void> {

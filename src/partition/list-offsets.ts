@@ -184,7 +184,7 @@ async function firstAtOrAfter(
   end: Offset,
 ): Promise<Hit | undefined> {
   const { log } = records
-  // The log may have been installed anew during a search.
+  // The log may have been replaced by a snapshot during a search.
   const below = asOffset(Math.min(end, log.highWatermark))
   if (below <= log.logStart) return undefined
   let from = await seekAnywhere(records, timestampMs, below)

@@ -45,7 +45,7 @@ export type AppendResult =
 
 /** What a state machine above the log must follow, on leaders and followers alike (law R9). Called synchronously, in order. */
 export interface LogObserver {
-  /** Leader only, before `append` returns, with the stamped batches: whoever appended them, they are not yet committed. */
+  /** Leader only, before `append` returns, with the stamped batches of any writer. They are not committed yet. */
   onAppended?(batches: Uint8Array): void
   /** Follower only, after the leader's batches (stamped, whole) were accepted into the local log; not yet committed. */
   onReplicated?(batches: Uint8Array, baseOffset: Offset): void

@@ -34,7 +34,7 @@ export type TransactionJoinResult =
   /**
    * Final: INVALID_PRODUCER_EPOCH (fenced), INVALID_PRODUCER_ID_MAPPING, TRANSACTION_ABORTABLE (not part of the transaction, or the
    * transaction has too many partitions; INVALID_TXN_STATE for clients that do not know that code).
-   * Retriable: COORDINATOR_NOT_AVAILABLE, which stands for every passing failure.
+   * Retriable: COORDINATOR_NOT_AVAILABLE, which stands for every transient failure.
    */
   | { readonly kind: 'refused'; readonly errorCode: ErrorCode }
 

@@ -276,7 +276,7 @@ export class RaftGroup {
     if (!this.#closed && this.#raft.role === 'leader') this.#replication.sendSnapshot(to)
   }
 
-  /** The disk is full, or its directory is below the feature level: the leader hears so, and who leads is learnt all the same. */
+  /** The disk is full, or its directory is below the feature level: the follower reports that, and still learns who the leader is. */
   #defer(from: NodeId, append: AppendRequest<WireBatch>): void {
     const message = { ...append, starts: [], batches: [] }
     this.#step({ kind: 'message', from, message, nowMs: this.#now() })

@@ -197,7 +197,10 @@ test('a queue shows its records, and is reset and deleted once it has no members
   await Promise.all([worker.acknowledge(records[0]!, 'reject'), worker.poll(0)])
   const busy = await api.call('group', { params })
   const figures = { waiting: 0, inFlight: 3, redelivered: 0, archived: 1, deadLettered: 0 }
-  assert.deepEqual([busy.type, busy.lag, busy.queue], ['share', 3, { ...figures, deadLetterError: null }])
+  assert.deepEqual(
+    [busy.type, busy.lag, busy.queue],
+    ['share', 3, { ...figures, deadLetterError: null }],
+  )
   const reset = { params, body: { topic: 'jobs', to: 'earliest' } }
   assert.equal((await api.refused('resetOffsets', reset)).code, 'NON_EMPTY_GROUP')
   assert.equal((await api.refused('deleteGroup', { params })).code, 'NON_EMPTY_GROUP')
@@ -218,7 +221,10 @@ test('a queue shows its records, and is reset and deleted once it has no members
 
 test('a queue says why its dead letters cannot be written', async () => {
   const params = { id: 'failing' }
-  const set = { 'share.auto.offset.reset': 'earliest', 'errors.deadletterqueue.topic.name': 'dlq.missing' }
+  const set = {
+    'share.auto.offset.reset': 'earliest',
+    'errors.deadletterqueue.topic.name': 'dlq.missing',
+  }
   await api.call('changeGroupConfigs', { params, body: { set } })
   await transact('failures', 'failures', ['commit'])
   const worker = new ShareConsumer(client, { groupId: 'failing', topics: ['failures'] })
@@ -229,5 +235,7 @@ test('a queue says why its dead letters cannot be written', async () => {
   let group = await api.call('group', { params })
   while (group.queue?.deadLetterError === null) group = await api.call('group', { params })
   assert.match(group.queue?.deadLetterError ?? '', /dlq.missing does not exist/)
-  assert.ok(group.offsets.some(({ queue }) => queue?.deadLetterError === group.queue?.deadLetterError))
+  assert.ok(
+    group.offsets.some(({ queue }) => queue?.deadLetterError === group.queue?.deadLetterError),
+  )
 })

@@ -185,7 +185,9 @@ export class ShareLeaderCalls {
     const from = Math.max(startOffset, source.logStartOffset)
     // Deleted offsets are skipped too.
     const skipped =
-      startOffset < 0 ? 0 : from - startOffset + (await source.countSkipped(from, isolation === 'read_committed'))
+      startOffset < 0
+        ? 0
+        : from - startOffset + (await source.countSkipped(from, isolation === 'read_committed'))
     const loaded = this.#partitions().get(id)
     return {
       skipped,

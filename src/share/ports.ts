@@ -54,7 +54,7 @@ export interface ShareSource {
   offsetAt(timestampMs: number): Promise<{ readonly error: ErrorCode; readonly offset: number }>
   /** Resolves with 0 once a majority has confirmed this leadership, and `endOffset` is not stale (law R9). */
   confirmLeadership(): Promise<ErrorCode>
-  /** `onProgress` is called when an offset or the leadership changes, while the log takes a step. Returns the way to stop it. */
+  /** `onProgress` is called when an offset or the leadership changes, while the log takes a step. Returns a function that stops it. */
   watch(onProgress: () => void): () => void
   countFetched(bytes: number): void
   /** Appends a batch as a producer with `acks=all` would, and resolves when it is committed. */

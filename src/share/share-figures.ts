@@ -55,7 +55,8 @@ export function shareFiguresOf(
   leader: LeaderFigures,
 ): SharePartitionFigures {
   const { topicId, partition, leaderEpoch, archivingCount, totals } = state
-  const startOffset = state.startOffset < 0 ? state.startOffset : Math.max(state.startOffset, leader.logStartOffset)
+  const startOffset =
+    state.startOffset < 0 ? state.startOffset : Math.max(state.startOffset, leader.logStartOffset)
   const { endOffset, inFlight, deadLetterError } = leader
   const lag = shareLag(state, leader)
   return {

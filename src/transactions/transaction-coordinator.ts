@@ -1,4 +1,4 @@
-// The transaction coordinator of one node, and the way from this node's partitions to the coordinators of all nodes
+// The transaction coordinator of one node, and the RPC client through which its partitions reach all coordinators
 // (docs/transactions.md, decision 0036).
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'

@@ -24,7 +24,7 @@ export interface TransactionJoinsOptions {
   readonly route: (transactionalId: string) => Route<TransactionShard>
 }
 
-/** What a partition makes of the coordinator's final errors. All others pass. */
+/** How a partition maps the coordinator's fatal errors. All others are retriable. */
 const FINAL_ERRORS: ReadonlyMap<number, ErrorCode> = new Map<number, ErrorCode>([
   [ErrorCode.PRODUCER_FENCED, ErrorCode.INVALID_PRODUCER_EPOCH],
   [ErrorCode.INVALID_PRODUCER_ID_MAPPING, ErrorCode.INVALID_PRODUCER_ID_MAPPING],

@@ -132,7 +132,7 @@ export function decideAdd(
   return write({
     ...current,
     state: 'Ongoing',
-    // The producer has used this epoch, so whoever still comes with the last one is a zombie.
+    // The producer has used this epoch, so a request with the previous one comes from a zombie.
     lastProducerEpoch: -1,
     partitions,
     topicIds,

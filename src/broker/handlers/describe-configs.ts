@@ -1,4 +1,4 @@
-// DescribeConfigs: the configs in force of topics, of groups and of this broker, and where each value comes from.
+// DescribeConfigs: the effective configs of topics, of groups and of this broker, and where each value comes from.
 
 import {
   configTypeIds,

@@ -65,7 +65,7 @@ export class TxnOffsetCommitHandler implements ApiHandler<
         if (name === undefined || mayCommit(name)) return undefined
         return refusedCommit({ topics: [topic] }, ErrorCode.TOPIC_AUTHORIZATION_FAILED).topics[0]
       },
-      // The coordinator checks a topic that this node has yet to hear of.
+      // The coordinator checks a topic that is not in this node's metadata yet.
       act: (allowed) =>
         this.#commit(context, { ...request, topics: allowed }, hasUnknownIds ? { mayCommit } : {}),
     })

@@ -37,7 +37,11 @@ const ofNodeAndGroup = [
   { resourceType: 4, resourceName: '1', configs: [] },
   { resourceType: 32, resourceName: 'g', configs: [] },
 ]
-const deadLetterTopic = { name: 'errors.deadletterqueue.topic.name', configOperation: 0, value: 'dlq.g' }
+const deadLetterTopic = {
+  name: 'errors.deadletterqueue.topic.name',
+  configOperation: 0,
+  value: 'dlq.g',
+}
 const withDeadLetterTopic = [{ resourceType: 32, resourceName: 'g', configs: [deadLetterTopic] }]
 const member = { groupId: 'g', memberId: 'm', generationId: 1 }
 const producer = { transactionalId: 'x', producerId: 1, producerEpoch: 0 }

@@ -259,7 +259,7 @@ async function print(
     if (!plan.quiet) world.progress?.(plural(count, 'record'))
   }
   if (!plan.quiet) world.progress?.('')
-  // A script that goes on must not take a part for the whole.
+  // A calling script must not mistake a partial result for a complete one.
   if (plan.untilEnd && !ended && count < plan.max && !world.output.isClosed) {
     throw new Failure(`stopped before the end, after ${plural(count, 'record')}`)
   }

@@ -150,7 +150,7 @@ function* recordLines(path: string, bytes: Uint8Array): Generator<string> {
       }
       if (isControlAt(bytes, at)) continue
       for (const record of recordsOf(bytes, at)) {
-        // Of a file that was copied, the path no longer says whose it is.
+        // The path of a copied file does not identify its partition.
         const isMetadata = topic === METADATA_TOPIC || topic === ''
         const isHidden = isMetadata && isSecretRecord(record.value)
         const value = isHidden ? HIDDEN : record.value

@@ -1,4 +1,4 @@
-// `chronik group describe`: the members of a group of any type, and how far the group has come in each partition.
+// `chronik group describe`: the members of a group of any type, and the group's offset and lag in each partition.
 
 import { Command } from 'commander'
 import { Failure } from '../../base/failure.ts'
@@ -46,7 +46,10 @@ export function describeGroupCommand(world: () => DataWorld): Command {
           progress: readonly (GroupProgress | QueueRow)[],
           tables: () => string[],
         ): Promise<void> => {
-          const heldBack = await findHeldPartitions(cluster, progress.filter(({ lag }) => (lag ?? 0) > 0))
+          const heldBack = await findHeldPartitions(
+            cluster,
+            progress.filter(({ lag }) => (lag ?? 0) > 0),
+          )
           if (given.json === true)
             return here.output.write(`${JSON.stringify({ ...group, progress, heldBack })}\n`)
           const note = heldBackNote(heldBack, suggested(here, given, 'transaction list'))

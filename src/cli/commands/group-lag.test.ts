@@ -48,12 +48,17 @@ test('deleted records are not the lag of an idle share group, whichever node hol
   ] as const) {
     await cluster.create(topic, { assignments: [[id]] })
     await chronik.out(`produce ${topic} ${option}`, { input: 'a\nb\nc\n' })
-    await chronik.out(`group reset-offsets ${topic} --share --topic ${topic} --to-earliest --execute`)
+    await chronik.out(
+      `group reset-offsets ${topic} --share --topic ${topic} --to-earliest --execute`,
+    )
     await chronik.out(`topic trim ${topic} --before 2 --yes`)
     const { progress } = JSON.parse(await chronik.out(`group describe ${topic} --json`))
     assert.partialDeepStrictEqual(progress, [{ startOffset: 2, lag: 1 }])
     await cluster.settle(Promise.all(all.map((metrics) => metrics.refresh())))
     const lags = all.map((metrics) => metrics.sum('chronik_share_lag_records', { topic }))
-    assert.deepEqual(lags.toSorted((a, b) => a - b), [0, 0, 1])
+    assert.deepEqual(
+      lags.toSorted((a, b) => a - b),
+      [0, 0, 1],
+    )
   }
 })

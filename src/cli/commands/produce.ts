@@ -230,7 +230,7 @@ async function produceLines(
   }
   sender.finish()
   if (tally.first !== undefined) reasons.push(tally.first.message)
-  // At a terminal Ctrl-C is a way to end the input; a script that goes on must not take a part for the whole.
+  // At a terminal Ctrl-C is a way to end the input; a calling script must not mistake that for a complete input.
   else if (sender.isStopped && !sender.hasEnded && !world.inputIsTerminal)
     reasons.push('stopped before the input ended')
   if (reasons.length > 0) {

@@ -7,7 +7,10 @@ import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { type PartitionSizes, sizesOf } from '../../client/log-dirs.ts'
 import { findOffsets, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
-import { findHeldPartitions, type HeldPartition } from '../../client/transactions/held-partitions.ts'
+import {
+  findHeldPartitions,
+  type HeldPartition,
+} from '../../client/transactions/held-partitions.ts'
 import { bytesText, plural } from '../amounts.ts'
 import { type AccessOptions, withAccess, withCluster } from '../cluster-access.ts'
 import type { DataWorld } from '../data-world.ts'
@@ -30,7 +33,10 @@ export function describeCommand(world: () => DataWorld): Command {
       const here = world()
       await withCluster(here, given, async (cluster) => {
         const description = await describeTopic(cluster, name)
-        const note = heldBackNote(description.heldBack, suggested(here, given, `transaction list --topic ${name}`))
+        const note = heldBackNote(
+          description.heldBack,
+          suggested(here, given, `transaction list --topic ${name}`),
+        )
         if (given.json === true) await here.output.write(`${JSON.stringify(description)}\n`)
         else await here.output.write([described(description), ...note].join('\n'))
       })

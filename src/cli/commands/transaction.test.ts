@@ -73,7 +73,8 @@ test('the transaction of a killed producer is shown with what it holds back, and
   assert.equal(stopped.out, 'before\n')
   assert.match(stopped.said, /open transaction in held-0 at offset 1/)
   await chronik.out('consume held --group waiting --until-end')
-  const note = /\nan open transaction holds back .* in held-0 at offset 1 \("chronik transaction list/
+  const note =
+    /\nan open transaction holds back .* in held-0 at offset 1 \("chronik transaction list/
   for (const line of ['topic describe held', 'group describe waiting']) {
     assert.match(await chronik.out(line), note)
     assert.deepEqual(JSON.parse(await chronik.out(`${line} --json`)).heldBack, [

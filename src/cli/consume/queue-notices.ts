@@ -71,7 +71,7 @@ export class QueueNotices {
     }
   }
 
-  /** Undefined if the cluster does not tell them now; the worker's own requests report why. */
+  /** Undefined if the request fails; the worker's own requests report why. */
   async #offsets(): Promise<QueueProgress[] | undefined> {
     try {
       return await findShareOffsets(this.#options.cluster, this.#options.groupId)

@@ -77,7 +77,7 @@ export class ShareWorker {
     const { world, plan, share } = this.#options
     while (this.#deliveries < plan.max && !world.output.isClosed) {
       if (this.#stoppedAtMs !== undefined) {
-        // A script that goes on must not take a part for the whole.
+        // A calling script must not mistake a partial result for a complete one.
         if (plan.untilEnd) throw new Failure('stopped before the queue was empty')
         return
       }

@@ -134,7 +134,7 @@ class TransactionRun {
     if (this.#stoppedAtMs !== undefined) throw new Failure(STOPPED)
   }
 
-  /** Aborts if that is still possible, and returns what to tell. */
+  /** Aborts if that is still possible, and returns the message for the user. */
   async #giveUp(error: unknown): Promise<unknown> {
     this.#sender.stop()
     const describe = this.#plan.suggest('transaction describe', this.#id)

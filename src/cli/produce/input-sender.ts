@@ -129,7 +129,7 @@ class Reading {
 
 const PROGRESS_MS = 500
 
-/** A line that says how far it is, now and then. */
+/** Prints a progress line periodically. */
 class Progress {
   readonly #world: DataWorld
   readonly #quiet: boolean

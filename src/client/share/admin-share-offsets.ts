@@ -10,7 +10,7 @@ import { Coordinator } from '../coordinator.ts'
 import type { CommittedOffset } from '../group-offsets.ts'
 import { byTopic, type TopicPartition } from '../partition-offsets.ts'
 
-/** A figure is null where the broker does not tell it. */
+/** A figure is null where the broker does not report it. */
 export interface QueueProgress extends TopicPartition {
   /** Every record below it is finished. Null until a member has fetched from the partition. */
   readonly startOffset: number | null

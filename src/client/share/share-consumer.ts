@@ -159,7 +159,7 @@ export class ShareConsumer {
     }
   }
 
-  /** Stops without a word to the brokers. */
+  /** Stops without notifying the brokers. */
   abort(): void {
     this.#isClosed = true
     this.#renewal?.cancel()

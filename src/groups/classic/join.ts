@@ -13,7 +13,7 @@ export const MEMBER_ID_REQUIRED_SINCE = 4
 /** KIP-814: the leader may be told to keep the assignment. */
 const SKIP_ASSIGNMENT_SINCE = 9
 
-/** What a member says of itself stays in memory and is written with every generation. */
+/** A member's subscription stays in memory and is written with every generation. */
 const PROTOCOLS_BYTES_MAX = 1024 * 1024
 
 /** A request, with what it says of the member in a form to be kept. */

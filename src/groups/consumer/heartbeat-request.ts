@@ -1,4 +1,4 @@
-// What can be said of a ConsumerGroupHeartbeat without looking at its group.
+// The validation of a ConsumerGroupHeartbeat that does not depend on its group's state.
 
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -11,9 +11,9 @@ export type ConsumerHeartbeatRequest = RequestOf<typeof consumerGroupHeartbeat>
 
 /** KIP-1082: the client chooses its member id. */
 const OWN_MEMBER_ID_SINCE = 1
-/** What a member says of itself stays in memory on every replica. Classic members have the same limit. */
+/** A member's subscription stays in memory on every replica. Classic members have the same limit. */
 const SUBSCRIPTION_BYTES_MAX = 1024 * 1024
-/** A record's key has room for no longer string. */
+/** The longest string that fits in a record's key. */
 const ID_BYTES_MAX = 32_767
 
 export function checkHeartbeatRequest(

@@ -23,7 +23,7 @@ export function replaceStaticMember(
   const epochs = { memberEpoch: JOIN_EPOCH, previousMemberEpoch: JOIN_EPOCH }
   const current = { ...group.current(oldId), ...epochs }
   group.deleteMember(batch, oldId)
-  // The new id may be another member's, whose target then needs a new home.
+  // The new id may be another member's, whose target must then be reassigned.
   if (group.members.has(newId)) group.bumpEpoch(batch)
   batch.put(group.table, CONSUMER_RECORDS.member, newId, member)
   batch.put(group.table, CONSUMER_RECORDS.target, newId, { topicPartitions })

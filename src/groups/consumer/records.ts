@@ -30,7 +30,7 @@ export const CONSUMER_RECORDS = {
   ),
 } as const
 
-/** What a member says of itself. Its topic names are sorted and distinct; without a pattern, the pattern is ''. */
+/** A member's subscription and client details. Its topic names are sorted and distinct; without a pattern, the pattern is ''. */
 export type ConsumerMember = ValueOf<typeof formats.consumerGroupMemberMetadataValue>
 
 /** A member's epoch, and the partitions that it owns. */

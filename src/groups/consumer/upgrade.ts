@@ -44,7 +44,7 @@ export function consumerGroupToJoin(
   const group = new ConsumerGroup(host, groupId)
   batch.replace(group)
   if (before === undefined || before.isEmpty) return group
-  // Assignments name their topics: one that this node has not heard of would be dropped, and later given out a second time.
+  // Assignments name their topics: one that this node's metadata lacks would be dropped, and later assigned a second time.
   if (!host.isMetadataCurrent) return new GroupError(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
   const members = convertibleMembers(host, before)
   if (typeof members === 'string') {

@@ -1,4 +1,4 @@
-// What consumer groups (KIP-848) and share groups (KIP-932) have in common: members that live by heartbeats, a group epoch that rises
+// What consumer groups (KIP-848) and share groups (KIP-932) have in common: members that send heartbeats, a group epoch that rises
 // whenever members, subscriptions or topics change, and a target assignment that the coordinator computes for an epoch.
 //
 // All durable state is in `table`, and changes only through a `GroupBatch`. Other fields are indexes of the table, or timers.

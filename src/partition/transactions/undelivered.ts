@@ -19,7 +19,7 @@ export interface CountedLog {
   readonly ledger: Pick<TransactionLedger, 'isUnused' | 'recordsEnd'>
 }
 
-/** Never too many. Those after the last record are always counted, and those before it if the range is small and on this disk. */
+/** A lower bound. Those after the last record are always counted, and those before it if the range is small and on this disk. */
 export async function countUndelivered(of: CountedLog, from: Offset, to: Offset): Promise<number> {
   const { log, stable, ledger } = of
   const end = Math.min(to, stable.lastStableOffset ?? from)

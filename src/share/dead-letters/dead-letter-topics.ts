@@ -1,4 +1,4 @@
-// Which topics may take dead letters (KIP-1191), and the way to them. The broker writes with its own authority, so no ACL applies.
+// Which topics may take dead letters (KIP-1191), and how they are appended. The broker writes with its own authority, so no ACL applies.
 // Instead, a topic must opt in with `errors.deadletterqueue.group.enable`, and have the name prefix that the operator has set.
 
 import type { Env } from '../../env/env.ts'

@@ -1,4 +1,4 @@
-// One read of a partition's log, from which several consumers are served without copying. Its memory is given back once the cache and
+// One read of a partition's log, from which several consumers are served without copying. Its memory is freed once the cache and
 // every response have released it.
 
 import { assert } from '../../base/assert.ts'

@@ -20,7 +20,7 @@ export interface ShareReaderOptions {
 /** Released records lie scattered, so little is read around them. */
 const REREAD_BYTES = 128 * 1024
 const RETRY_MS = 100
-/** Until there is room in the cache. */
+/** The retry delay while the cache is full. */
 const BUSY_MS = 5
 
 export class ShareReader {

@@ -16,12 +16,26 @@ const range = (topicId: string, from: number, length: number): ShareTopicPartiti
 test('a session may add only a few partitions that do not exist', () => {
   const topics = new Map([['jobs', { partitionCount: 300 }]])
   const cluster = {
-    brokerConfigs: () => ({ 'group.share.max.share.sessions': 9, 'chronik.share.session.partitions.max': 1000 }),
+    brokerConfigs: () => ({
+      'group.share.max.share.sessions': 9,
+      'chronik.share.session.partitions.max': 1000,
+    }),
     topicById: (topicId: string) => topics.get(topicId),
   } as unknown as ShareCluster
   const sessions = new ShareSessions(cluster, {} as BoundLog)
-  const accepts = (epoch: number, added: ShareTopicPartition[], forgotten: ShareTopicPartition[] = []) =>
-    sessions.begin({ groupId: 'g', memberId: 'm', epoch, added, forgotten, onConnectionClosed: () => () => undefined }) instanceof ShareSession
+  const accepts = (
+    epoch: number,
+    added: ShareTopicPartition[],
+    forgotten: ShareTopicPartition[] = [],
+  ) =>
+    sessions.begin({
+      groupId: 'g',
+      memberId: 'm',
+      epoch,
+      added,
+      forgotten,
+      onConnectionClosed: () => () => undefined,
+    }) instanceof ShareSession
   assert.equal(accepts(0, range('none', 0, 101)), false)
   assert.equal(accepts(0, range('jobs', 0, 400)), true)
   assert.equal(accepts(1, range('jobs', -1, 1)), false)

@@ -187,7 +187,10 @@ export class ShareSessions {
     for (const partition of forgotten) kept.delete(topicPartitionKey(partition))
     return (
       this.#refusalOfUnknown(fresh, kept.values()) ??
-      this.#refusalAbove('chronik.share.session.partitions.max', this.#partitionCount + fresh.length)
+      this.#refusalAbove(
+        'chronik.share.session.partitions.max',
+        this.#partitionCount + fresh.length,
+      )
     )
   }
 

@@ -75,7 +75,7 @@ export class AddPartitionsToTxnHandler implements ApiHandler<Request, Response> 
     }
     const hasProblem = (): boolean =>
       topics.some(({ name, partitions }) => partitions.some((index) => problemOf(name, index)))
-    // The client may have heard of a new topic from a node whose metadata is ahead.
+    // The client may know a new topic from a node whose metadata is ahead.
     if (denied.size === 0 && hasProblem()) await controller.catchUp()
     if (hasProblem()) {
       return (topic, partition) => problemOf(topic, partition) || ErrorCode.OPERATION_NOT_ATTEMPTED

@@ -16,7 +16,7 @@ type Request = RequestOf<typeof writeTxnMarkers>
 type Response = ResponseInputOf<typeof writeTxnMarkers>
 type Needed = Pick<Services, 'authorizer' | 'transactions' | 'env'>
 
-/** Each is a question to all coordinators. Kafka's tools send one. */
+/** Each takes an RPC to all coordinators. Kafka's tools send one. */
 const PARTITIONS_MAX = 1_000
 
 export class WriteTxnMarkersHandler implements ApiHandler<Request, Response> {
