@@ -45,7 +45,7 @@ export async function commitGroupOffsets(
 }
 
 /**
- * A client's metadata may have a new topic before this node's does, and clients treat a refusal as final. Without a controller this node may not
+ * A client may know a new topic before this node does, and clients treat a refusal as final. Without a controller this node may not
  * know that a topic was recreated either, and would drop its offsets when it finds out.
  */
 export function needsCatchUp(

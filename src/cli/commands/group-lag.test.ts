@@ -1,4 +1,4 @@
-// The lag metrics leave out transaction markers, and a share group's deleted records, also where the group's coordinator has no replica of the partition.
+// The lag metrics leave out markers, and a share group's deleted records, also where the coordinator has no replica of the partition.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
