@@ -233,13 +233,9 @@ async function compileClient(): Promise<string | undefined> {
   const classes = javaClasses()
   if (existsSync(classes)) return undefined
   const staging = `${classes}.${process.pid}`
-  const done = await run('javac', [
-    '-cp',
-    path.join(kafkaLibraries, '*'),
-    '-d',
-    staging,
-    ...javaSources(),
-  ])
+  const options = ['-J-XX:TieredStopAtLevel=1', '-J-XX:+UseSerialGC', '-proc:none', '-d', staging]
+  const args = [...options, '-cp', path.join(kafkaLibraries, '*'), ...javaSources()]
+  const done = await run('javac', args, { timeoutMs: 300_000 })
   if (done.code !== 0) return `the Java client does not compile:\n${done.stderr}`
   renameSync(staging, classes)
   return undefined

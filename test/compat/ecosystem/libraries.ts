@@ -5,18 +5,19 @@ import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { cacheDirectory, mavenJars } from '../install.ts'
 
-const kafka = (name: string): string => `org.apache.kafka:${name}:4.4.0`
+const kafka = (name: string, version = '4.4.0'): string => `org.apache.kafka:${name}:${version}`
 const flink = (name: string): string => `org.apache.flink:${name}:2.2.0`
 const debezium = (name: string): string => `io.debezium:${name}:3.7.1.Final`
 const spark = (name: string): string => `org.apache.spark:${name}_2.13:4.0.0`
+const LOG4J = ['log4j-slf4j-impl', 'log4j-core'].map((name) => `org.apache.logging.log4j:${name}:2.25.1`)
 
 /** Maven coordinates. docs/ecosystem.md names these versions. */
 const libraries = {
-  kafka: [
-    ...['kafka-clients', 'kafka-streams', 'connect-runtime'].map(kafka),
-    'org.apache.kafka:connect-file:4.3.0',
-    'org.apache.logging.log4j:log4j-slf4j-impl:2.25.1',
-    'org.apache.logging.log4j:log4j-core:2.25.1',
+  streams: [kafka('kafka-clients'), kafka('kafka-streams'), ...LOG4J],
+  // The file connectors work only with the Connect of their own version.
+  connect: [
+    ...['kafka-clients', 'connect-runtime', 'connect-file'].map((name) => kafka(name, '4.3.1')),
+    ...LOG4J,
   ],
   flink: [
     ...['flink-clients', 'flink-streaming-java', 'flink-connector-base'].map(flink),

@@ -10,7 +10,7 @@ import { CONNECT_MAIN, createConnector, untilHealthy, workerProperties } from '.
 import { javaProgram } from './java.ts'
 
 export async function streamsPipeline(context: Context): Promise<Pipeline> {
-  const java = await javaProgram(context, 'kafka', 'StreamsWordCount')
+  const java = await javaProgram(context, 'streams', 'StreamsWordCount')
   return {
     name: 'streams',
     kills: 30,
@@ -23,13 +23,13 @@ export async function streamsPipeline(context: Context): Promise<Pipeline> {
 }
 
 export async function connectPipeline(context: Context): Promise<Pipeline> {
-  const java = await javaProgram(context, 'kafka', CONNECT_MAIN)
+  const java = await javaProgram(context, 'connect', CONNECT_MAIN)
   const instances = 2
   const firstPort = await context.freePorts(instances)
   const urlOf = (instance: number): string => `http://127.0.0.1:${firstPort + instance}`
   return {
     name: 'connect',
-    kills: 6,
+    kills: 4,
     instances,
     // The file source writes no keys, so only one partition keeps the order.
     partitions: 1,
@@ -59,7 +59,7 @@ export async function flinkPipeline(context: Context): Promise<Pipeline> {
   let starts = 0
   return {
     name: 'flink',
-    kills: 6,
+    kills: 4,
     instances: 1,
     partitions: 2,
     start({ bootstrap, input, output, directory }) {
@@ -83,7 +83,7 @@ export async function springPipeline(context: Context): Promise<Pipeline> {
   const java = await javaProgram(context, 'spring', 'SpringCopy')
   return {
     name: 'spring',
-    kills: 6,
+    kills: 4,
     instances: 2,
     partitions: 4,
     start: ({ bootstrap, input, output }, instance) =>

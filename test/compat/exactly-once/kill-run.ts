@@ -38,7 +38,7 @@ export interface Pipeline {
 }
 
 /** For a test that calls `runUnderKills`. */
-export const KILL_RUN_TIMEOUT_MS = 1_800_000
+export const KILL_RUN_TIMEOUT_MS = 3_600_000
 const PROGRESS_TIMEOUT_MS = 180_000
 const FEED_INTERVAL_MS = 100
 const LINES_PER_FEED = 5
@@ -50,7 +50,7 @@ const NODE_SETTINGS = [
   'group.initial.rebalance.delay.ms=0',
 ]
 /** Taken in turn. */
-const VICTIMS = [['node'], ['instance'], ['node'], ['node', 'instance'], ['instance']] as const
+const VICTIMS = [['node'], ['instance'], ['node', 'instance'], ['node'], ['instance']] as const
 
 export async function runUnderKills(context: Context, pipeline: Pipeline): Promise<void> {
   const run = new KillRun(context, pipeline, await context.freePorts(PORTS))

@@ -94,7 +94,7 @@ function committed(context: Context, program: Program, groupId: string, topic: s
 
 async function streams(context: Context): Promise<void> {
   const [input, output] = await topics(context)
-  const java = await javaProgram(context, 'kafka', 'StreamsCount')
+  const java = await javaProgram(context, 'streams', 'StreamsCount')
   const start = (state: string) =>
     java(context.server.bootstrap, input, output, path.join(context.directory, state))
   const counted = (program: Program, counts: string[]) =>
@@ -130,7 +130,7 @@ async function connect(context: Context): Promise<void> {
   writeFileSync(file('worker.properties'), workerProperties(options))
   writeFileSync(file('in.txt'), 'a\nb\nc\n')
   await context.createTopics({ topic })
-  const java = await javaProgram(context, 'kafka', CONNECT_MAIN)
+  const java = await javaProgram(context, 'connect', CONNECT_MAIN)
   const worker = java(file('worker.properties'))
   await untilHealthy(worker, url)
   const connectors = {

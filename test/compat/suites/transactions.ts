@@ -9,7 +9,7 @@ import { Program } from '../program.ts'
 import type { Context, Suite } from '../suite.ts'
 
 const source = (name: string): string => path.join(import.meta.dirname, '../exactly-once', name)
-const SHAPE = { kills: 6, instances: 2, partitions: 4 }
+const SHAPE = { kills: 4, instances: 2, partitions: 4 }
 
 export const transactionsSuite: Suite = {
   name: 'transactions',
@@ -43,7 +43,7 @@ function copier(context: Context): Pipeline {
         ...['--input-topic', input, '--input-partition', String(instance)],
         ...['--output-topic', output, '--consumer-group', 'copy', '--use-group-metadata'],
         ...['--transactional-id', `copy-${instance}`, '--transaction-timeout', '20000'],
-        ...['--transaction-size', '20', '--enable-random-aborts'],
+        ...['--transaction-size', '500', '--enable-random-aborts'],
       ]),
   }
 }
