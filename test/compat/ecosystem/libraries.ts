@@ -9,7 +9,9 @@ const kafka = (name: string, version = '4.4.0'): string => `org.apache.kafka:${n
 const flink = (name: string): string => `org.apache.flink:${name}:2.2.0`
 const debezium = (name: string): string => `io.debezium:${name}:3.7.1.Final`
 const spark = (name: string): string => `org.apache.spark:${name}_2.13:4.0.0`
-const LOG4J = ['log4j-slf4j-impl', 'log4j-core'].map((name) => `org.apache.logging.log4j:${name}:2.25.1`)
+const LOG4J = ['log4j-slf4j-impl', 'log4j-core'].map(
+  (name) => `org.apache.logging.log4j:${name}:2.25.1`,
+)
 
 /** Maven coordinates. docs/ecosystem.md names these versions. */
 const libraries = {
