@@ -38,8 +38,12 @@ export interface NullableNode {
 }
 
 declare const shape: unique symbol
-/** A node that reads values of type `Out` and writes values of type `In`. The second member exists only for the types. */
-export type Type<Out, In = Out> = TypeNode & { readonly [shape]?: readonly [Out, In] }
+/** Exists only for the types. It has a name so that the declarations of exported schemas can refer to it. */
+export interface Shaped<Out, In> {
+  readonly [shape]?: readonly [Out, In]
+}
+/** A node that reads values of type `Out` and writes values of type `In`. */
+export type Type<Out, In = Out> = TypeNode & Shaped<Out, In>
 export type Out<T> = T extends { readonly [shape]?: readonly [infer O, unknown] } ? O : never
 export type In<T> = T extends { readonly [shape]?: readonly [unknown, infer I] } ? I : never
 

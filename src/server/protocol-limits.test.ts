@@ -54,6 +54,8 @@ function structOf(fields: readonly Field[], plan: Plan): unknown {
     const isList = type.kind === 'array' && inside.length > 0 && type.element.kind === 'struct'
     if (isList || inside.includes(plan.marked)) return [name, valueOf(type, plan)]
     if (name === 'topicData' || name === 'partitionData') return [name, valueOf(type, plan)]
+    // Produce needs a null transactional id to reach the log; the transaction APIs need one that exists.
+    if (name === 'transactionalId') return [name, type.kind === 'nullable' ? null : 'x']
     return [name, Object.hasOwn(plan.given, name) ? plan.given[name] : defaultOf(field)]
   })
   return Object.fromEntries(entries)
@@ -75,9 +77,18 @@ test('every int64 field of every request takes the limits of its type', async ()
     client.send(APIS.Metadata, 12, { topics: [{ name: 't' }] }),
   )
   await cluster.settle(client.send(APIS.FindCoordinator, 0, { key: 'g' }))
+  await cluster.settle(client.send(APIS.FindCoordinator, 1, { key: 'x', keyType: 1 }))
   await cluster.pass(2_000)
+  const producer = { transactionalId: 'x', transactionTimeoutMs: 60_000 }
+  assert.equal((await cluster.settle(client.send(APIS.InitProducerId, 4, producer))).errorCode, 0)
   const given = {
-    ...{ name: 't', topic: 't', topicId: topics[0]?.topicId, groupId: 'g', transactionalId: null },
+    ...{
+      name: 't',
+      topic: 't',
+      topicId: topics[0]?.topicId,
+      groupId: 'g',
+      v3AndBelowTransactionalId: 'x',
+    },
     ...{ acks: -1, records: batchOf(['a']), maxBytes: 1_000, partitionMaxBytes: 1_000 },
   }
   const tried = new Set<string>()

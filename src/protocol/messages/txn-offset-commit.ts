@@ -8,7 +8,6 @@ import {
   field,
   int16,
   int32,
-  int64,
   int64Clamped,
   nullable,
   string,
@@ -41,7 +40,7 @@ export const txnOffsetCommit = api({
   request: struct([
     field('transactionalId', string),
     field('groupId', string),
-    field('producerId', int64),
+    field('producerId', int64Clamped),
     field('producerEpoch', int16),
     field('generationIdOrMemberEpoch', int32, { since: 3, default: -1 }),
     field('memberId', string, { since: 3 }),

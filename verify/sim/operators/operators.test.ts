@@ -30,7 +30,7 @@ const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'survivor-producer-id-shared': 32,
   'restore-forgets-retention': 1227,
   'empty-cluster-prunes-backup': 401,
-  'completion-200-trusted': 723,
+  'completion-200-trusted': 740,
   'clone-not-fenced': 350,
 }
 const LOSSES: ReadonlySet<ProblemName> = new Set(['record-lost', 'backup-lost', 'not-read'])
