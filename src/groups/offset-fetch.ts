@@ -106,20 +106,19 @@ async function fetchGroup(
   const { offsets } = shard
   const isUnstable = (topic: string, partition: number): boolean =>
     requireStable && offsets.isUnstable(groupId, topic, partition)
-  const committed = (topic: string, partition: number): OffsetEntry | undefined => {
-    const entry = offsets.committed.get(groupId, topic, partition)
-    return entry && isOutlived({ topic, partition, entry }) ? undefined : entry
-  }
+  /** Undefined where the group has no offset. */
   const answer = (topic: string | undefined, partition: number) => {
     if (topic === undefined) return absent(ErrorCode.UNKNOWN_TOPIC_ID)
     if (isUnstable(topic, partition)) return absent(ErrorCode.UNSTABLE_OFFSET_COMMIT)
-    return present(committed(topic, partition))
+    const entry = offsets.committed.get(groupId, topic, partition)
+    return entry === undefined || isOutlived({ topic, partition, entry })
+      ? undefined
+      : present(entry)
   }
-  const isListed = ({ topic, partition }: CommittedEntry): boolean =>
-    committed(topic, partition) !== undefined || isUnstable(topic, partition)
   const topics =
-    asked?.map((topic) => fetchTopic(topic, answer)) ??
-    allTopics([...offsets.latest(groupId)].filter(isListed), answer, byId ? metadata : undefined)
+    asked?.map((topic) =>
+      fetchTopic(topic, (name, partition) => answer(name, partition) ?? absent(ErrorCode.NONE)),
+    ) ?? allTopics(offsets.latest(groupId), answer, byId ? metadata : undefined)
   return { groupId, errorCode: ErrorCode.NONE, topics }
 }
 
@@ -149,12 +148,17 @@ function committedOf(
 
 function allTopics(
   keys: Iterable<CommittedEntry>,
-  answer: (topic: string, partition: number) => Omit<FetchedPartition, 'partitionIndex'>,
+  answer: (
+    topic: string,
+    partition: number,
+  ) => Omit<FetchedPartition, 'partitionIndex'> | undefined,
   ids: GroupMetadataPort | undefined,
 ): FetchedTopic[] {
   const partitions = new Map<string, FetchedPartition[]>()
   for (const { topic, partition } of keys) {
-    const fetched = { partitionIndex: partition, ...answer(topic, partition) }
+    const found = answer(topic, partition)
+    if (found === undefined) continue
+    const fetched = { partitionIndex: partition, ...found }
     const others = partitions.get(topic)
     if (others === undefined) partitions.set(topic, [fetched])
     else others.push(fetched)
@@ -178,8 +182,7 @@ function fetchTopic(
   return { name: name ?? '', topicId, partitions }
 }
 
-function present(entry: OffsetEntry | undefined): Omit<FetchedPartition, 'partitionIndex'> {
-  if (entry === undefined) return absent(ErrorCode.NONE)
+function present(entry: OffsetEntry): Omit<FetchedPartition, 'partitionIndex'> {
   return {
     committedOffset: entry.offset,
     committedLeaderEpoch: entry.leaderEpoch,
