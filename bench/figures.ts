@@ -40,6 +40,7 @@ export const figureKinds = {
   startMs: ms('startup until the first response'),
   createMs: ms('creation until all partitions have leaders'),
   takeoverMs: ms('time without an acknowledgement'),
+  coordinatorFailoverMs: ms('time until another coordinator responds'),
   recoveryMs: ms('restart until the first acknowledgement'),
   joinMs: ms('join until every member has its assignment'),
   rebalanceMs: ms('rebalance after one member leaves'),
@@ -54,6 +55,12 @@ export const figureKinds = {
   },
   idleCpuPercent: { title: 'idle CPU', unit: '% of a core', better: 'less', digits: 1 },
   idleMegabytes: { title: 'idle resident memory', unit: 'MB', better: 'less', digits: 0 },
+  addedMegabytes: {
+    title: 'added resident memory per broker',
+    unit: 'MB',
+    better: 'less',
+    digits: 0,
+  },
   peakMegabytes: {
     title: 'peak resident memory of all brokers',
     unit: 'MB',

@@ -7,6 +7,7 @@ import { flatOut } from './flat-out.ts'
 import { queue, transactions } from './java-programs.ts'
 import { oneByOne } from './one-by-one.ts'
 import { openLoop } from './open-loop.ts'
+import { openTransactions } from './open-transactions.ts'
 import { reading } from './reading.ts'
 import { resting } from './resting.ts'
 import { singleRecords } from './single-records.ts'
@@ -29,4 +30,5 @@ export const workloads: readonly Workload[] = [
   transactions,
   churn,
   queue,
+  openTransactions,
 ]
