@@ -30,17 +30,22 @@ export const PARTS: readonly Part[] = [
       task('sim', '--mode short --from 501 --seeds 2000'),
       task('sim', '--bugs'),
       ['node', 'verify/sim/finds-bugs.ts'],
+      ['node', 'verify/sim/released-determinism.ts'],
     ],
     sample: [
-      task('sim', '--regressions --seeds 500 --minutes 1.5'),
+      task('sim', '--regressions --seeds 500 --minutes 1.2'),
       ['node', 'verify/sim/finds-bugs.ts'],
+      ['node', 'verify/sim/released-determinism.ts'],
     ],
   },
   {
     name: 'operators',
     what: 'backup, pruning, restore, clones, trims and misbehaving object stores in the simulation',
     full: [task('sim', '--mode operators --seeds 1000'), task('sim', '--mode operators --bugs')],
-    sample: [task('sim', '--mode operators --seeds 100 --minutes 1')],
+    sample: [
+      task('sim', '--mode operators --seeds 100 --minutes 0.6'),
+      ['node', 'verify/sim/operators/finds-bugs.ts'],
+    ],
   },
   {
     name: 'transactions',

@@ -180,8 +180,9 @@ test('a decision can wait for the pending writes of its key, or of the shard', a
   const late = shard.flushed('k')
   await time.advance(5_000)
   assert.equal(errorName(await late), 'COORDINATOR_NOT_AVAILABLE')
-  const waits = [shard.pendingWrite('k'), shard.flushed()]
-  assert.notEqual(waits[0], undefined, 'a write is pending beyond its timeout')
+  const pending = shard.pendingWrite('k')
+  assert.ok(pending !== undefined, 'a write is pending beyond its timeout')
+  const waits = [pending, shard.flushed()]
   log.commit()
   assert.deepEqual(await Promise.all(waits), [undefined, 0])
   assert.deepEqual([words, shard.pendingWrite('k')], [['a', 'b', 'c'], undefined])

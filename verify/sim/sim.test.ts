@@ -2,8 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { whyMissing } from '../released/checkout.ts'
-import { RELEASES } from '../released/releases.ts'
 import type { BuildCount } from './builds.ts'
 import { CLUSTER_FAULTS, DAMAGE_FAULTS } from './cluster-faults.ts'
 import { FAULTS, makePlan, type Plan } from './plan.ts'
@@ -14,7 +12,7 @@ import { STOP_FAULTS } from './stop-faults.ts'
 import { BUILD_FAULTS } from './upgrades.ts'
 
 test('a seed decides everything', async () => {
-  const options = { seed: 8, mode: 'short', builds: 'one' } as const
+  const options = { seed: 16, mode: 'short', builds: 'one', nodes: 3 } as const
   const first = await runSeed(options)
   const second = await runSeed(options)
   const fewer = await runSeed({ ...options, without: new Set([0]) })
@@ -24,21 +22,6 @@ test('a seed decides everything', async () => {
   assert.deepEqual(fewer.faults, first.faults.slice(1), 'the other faults are as they were')
   assert.ok(first.faults.length > 1 && first.acknowledged > 50 && first.starts > 1)
 })
-
-const missing = whyMissing()
-const skip = process.env['CI'] !== 'true' && missing
-
-for (const { version } of RELEASES) {
-  test(`also in a cluster with nodes of ${version}`, { skip }, async () => {
-    assert.equal(missing, undefined)
-    const options = { seed: 32, mode: 'short', builds: version } as const
-    const first = await runSeed(options)
-    const second = await runSeed(options)
-    assert.deepEqual(first.problems, [])
-    assert.equal(first.traceHash, second.traceHash)
-    assert.ok(first.builds?.includes('released'))
-  })
-}
 
 test('plans: some without faults, every fault in some, one node, three and five', () => {
   const plans = Array.from({ length: 300 }, (_, i) => makePlan(new Prng(`plan ${i}`), 'full'))

@@ -142,7 +142,7 @@ test('a converted group loads from every compacted form of its log', async () =>
   await rig.converge(rig.member('a'))
   await rejoin(0, 1)
   const { log } = rig
-  const { chunks } = await log.read({
+  const { chunks } = log.read({
     from: log.logStart,
     below: log.highWatermark,
     maxBytes: 1 << 20,

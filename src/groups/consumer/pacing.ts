@@ -1,5 +1,5 @@
 // When each member of a consumer group sends its next heartbeat. A member learns of a change only from a heartbeat's response, so one that
-// waits for something, or whose assignment has just changed, is asked back sooner than the group's heartbeat interval. The interval
+// waits for something, or whose assignment has just changed, gets a shorter heartbeat interval than the group's. The interval
 // doubles with each heartbeat, so a change costs a handful of extra requests, and only of the members that it concerns.
 
 import type { Clock } from '../../env/env.ts'

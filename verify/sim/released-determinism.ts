@@ -1,0 +1,22 @@
+// A seed decides everything also in a cluster that has nodes of a released version. `npm run verify simulation` runs this file.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { whyMissing } from '../released/checkout.ts'
+import { RELEASES } from '../released/releases.ts'
+import { runSeed } from './run.ts'
+
+const missing = whyMissing()
+const skip = process.env['CI'] !== 'true' && missing
+
+for (const { version } of RELEASES) {
+  test(`a seed decides everything with nodes of ${version}`, { skip }, async () => {
+    assert.equal(missing, undefined)
+    const options = { seed: 32, mode: 'short', builds: version } as const
+    const first = await runSeed(options)
+    const second = await runSeed(options)
+    assert.deepEqual(first.problems, [])
+    assert.equal(first.traceHash, second.traceHash)
+    assert.ok(first.builds?.includes('released'))
+  })
+}
