@@ -19,7 +19,9 @@ const PAGES: Readonly<Record<string, string>> = {
   'README.md': 'chronik topic delete orders --yes',
   'docs/command-line.md': `echo '[{"id":"1"}]' > orders.json
     printf 'Prices of January;;\\n\\nArticle;Price\\nM5;1,50\\nM6;2,10\\n' > prices.csv
+    printf '#!/bin/sh\\ncat >> shipped\\n' > ship.sh && chmod +x ship.sh
     chronik topic create prices`,
+  'docs/queues.md': '',
   'docs/operations.md': `chronik topic delete orders --yes
     chronik topic create payments --partitions 3 && echo paid | chronik produce payments`,
   'docs/acls.md': '',
