@@ -7,7 +7,6 @@
   <version>1</version>
   <properties>
     <kafka.version>4.4.0</kafka.version>
-    <mirror.version>4.3.0</mirror.version>
     <log4j.version>2.25.1</log4j.version>
   </properties>
   <dependencies>
@@ -20,16 +19,6 @@
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-tools</artifactId>
       <version>${kafka.version}</version>
-    </dependency>
-    <dependency>
-      <groupId>org.apache.kafka</groupId>
-      <artifactId>connect-api</artifactId>
-      <version>${kafka.version}</version>
-    </dependency>
-    <dependency>
-      <groupId>org.apache.kafka</groupId>
-      <artifactId>connect-mirror</artifactId>
-      <version>${mirror.version}</version>
     </dependency>
     <dependency>
       <groupId>org.apache.kafka</groupId>

@@ -21,6 +21,10 @@ const libraries = {
     ...['kafka-clients', 'connect-runtime', 'connect-file'].map((name) => kafka(name, '4.3.1')),
     ...LOG4J,
   ],
+  mirror: [
+    ...['kafka-clients', 'connect-runtime', 'connect-mirror'].map((name) => kafka(name, '4.3.0')),
+    ...LOG4J,
+  ],
   flink: [
     ...['flink-clients', 'flink-streaming-java', 'flink-connector-base'].map(flink),
     'org.apache.flink:flink-connector-kafka:5.0.0-2.2',

@@ -8,6 +8,7 @@ import kafkajs from 'kafkajs'
 import { ended, waitFor } from '../../../src/chaos/processes/process.ts'
 import { KafkaServer } from '../../../verify/processes/kafka-server.ts'
 import { equal } from '../clients/host.ts'
+import { jarsOf } from '../ecosystem/libraries.ts'
 import { kafkaLibraries } from '../install.ts'
 import type { Context, Suite } from '../suite.ts'
 
@@ -40,7 +41,7 @@ async function mirror(context: Context): Promise<void> {
     const [from, to] = [source.bootstrap, context.server.bootstrap]
     await copyTopic(from, to, { name: topic, copy: `${topic}-copy` })
     await copyTopic(to, from, { name: `${topic}-copy`, copy: `${topic}-again` })
-    const maker = startMaker(directory, source.bootstrap, context.server.bootstrap)
+    const maker = await startMaker(directory, source.bootstrap, context.server.bootstrap)
     try {
       await compare(context, `old.${topic}`)
     } finally {
@@ -89,7 +90,8 @@ async function copyTopic(
 }
 
 /** Its defaults, but for the intervals, and for the replicas of its own topics on single nodes. */
-function startMaker(directory: string, from: string, to: string) {
+async function startMaker(directory: string, from: string, to: string) {
+  const libraries = path.join(await jarsOf('mirror'), '*')
   const ownTopics = ['checkpoints', 'heartbeats', 'offset-syncs'].map((name) => `${name}.topic`)
   const storage = ['offset', 'status', 'config'].map((name) => `${name}.storage`)
   const properties = [
@@ -119,7 +121,6 @@ function startMaker(directory: string, from: string, to: string) {
   const log = path.join(directory, 'mirror.log')
   const out = openSync(log, 'w')
   const main = 'org.apache.kafka.connect.mirror.MirrorMaker'
-  const libraries = path.join(kafkaLibraries, '*')
   const settings = [`-Dlog4j2.configurationFile=${logging}`, '-Xmx512m', '-cp', libraries]
   const child = spawn('java', [...settings, main, file], { stdio: ['ignore', out, out] })
   closeSync(out)
