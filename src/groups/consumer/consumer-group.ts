@@ -170,7 +170,8 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
       return ErrorCode.UNSUPPORTED_VERSION
     }
     const current = this.current(memberId)
-    if (epoch === current.memberEpoch) return ErrorCode.NONE
+    // A classic member that was removed can join again under its id, and has the current epoch before it learns what it lost.
+    if (epoch === current.memberEpoch && !isClassic) return ErrorCode.NONE
     const stale = staleEpochError(member)
     if (epoch > current.memberEpoch && !this.isUnwrittenEpoch(memberId, epoch)) return stale
     // KIP-1251: a commit may race with a heartbeat. An older epoch will do if the member has owned the partition ever since.

@@ -171,3 +171,15 @@ test('a converted group loads from every compacted form of its log', async () =>
     assert.deepEqual([load(below, false), load(below, true)], [whole, whole])
   }
 })
+
+test('a classic member that was removed and joins again cannot commit the partitions that it lost', async () => {
+  const { rig, memberId } = await classicGroup()
+  const a = rig.member('a')
+  await rig.converge(a)
+  await rig.leave({ members: [{ memberId, groupInstanceId: null, reason: null }] })
+  await rig.converge(a)
+  assert.equal(a.partitions, 't0 t1 t2 t3')
+  const { generationId } = await rig.join({ memberId, ...owning(0, 1, 2, 3) })
+  const error = await rig.commitOne(5, { memberId, generationIdOrMemberEpoch: generationId }, 7)
+  assert.equal(errorName(error), 'ILLEGAL_GENERATION')
+})
