@@ -7,6 +7,7 @@ export interface ClientRow {
 }
 
 const library = 'produce and consume with every codec, groups, offsets, admin'
+const withTransactions = `${library}, transactions`
 
 export const clients: readonly ClientRow[] = [
   {
@@ -17,18 +18,37 @@ export const clients: readonly ClientRow[] = [
   {
     name: 'confluent-kafka for Python',
     version: '1.7.0 (librdkafka 2.0.2)',
-    runs: library,
+    runs: withTransactions,
+  },
+  {
+    name: 'confluent-kafka for Python',
+    version: '2.16.2 (librdkafka 2.16.0)',
+    runs: 'the consumer protocol, share groups',
+  },
+  {
+    name: 'franz-go',
+    version: '1.22.4',
+    runs: 'transactions, the consumer protocol, share groups',
   },
   { name: 'kafka-python', version: '2.0.2', runs: library },
-  { name: 'kafkajs', version: '2.2.4', runs: library },
-  { name: '@platformatic/kafka', version: '2.12.1', runs: library },
-  { name: 'Java kafka-clients', version: '4.3.0', runs: library },
+  { name: 'kafkajs', version: '2.2.4', runs: withTransactions },
+  {
+    name: '@platformatic/kafka',
+    version: '2.12.1',
+    runs: `${withTransactions}, the consumer protocol`,
+  },
+  {
+    name: 'Java kafka-clients',
+    version: '4.4.0',
+    runs: `${withTransactions}, the consumer protocol, share groups`,
+  },
   {
     name: "Kafka's own tools",
-    version: '4.3.0',
+    version: '4.4.0',
     runs:
       'TopicCommand, ConfigCommand, ConsoleProducer, ConsoleConsumer, ProducerPerformance, ConsumerPerformance, ' +
       'VerifiableProducer, VerifiableConsumer, GetOffsetShell, ConsumerGroupCommand, LogDirsCommand, ' +
+      'TransactionalMessageCopier, ConsoleShareConsumer, ShareGroupCommand, GroupsCommand, ' +
       'DeleteRecordsCommand, BrokerApiVersionsCommand, FeatureCommand, DumpLogSegments',
   },
   {

@@ -51,15 +51,15 @@ function anything(): Parameters<typeof servedApis>[0] {
 }
 
 const intro = [
-  'Chronik implements the wire protocol of Apache Kafka 4.3. Chronik advertises only the APIs that it implements completely, in',
+  'Chronik implements the wire protocol of Apache Kafka 4.4. Chronik advertises only the APIs that it implements completely, in',
   'exactly the versions below. A request for an unsupported API or version closes the connection, as in Kafka. Segments and committed',
   'offsets are stored in Kafka’s formats, so Kafka’s `DumpLogSegments` can read them.',
 ].join('\n')
 
 const guarantees = [
-  '- **Exactly-once**: idempotent producers are supported, so a retry neither duplicates nor reorders records. Transactions',
-  '  are not supported yet. Exactly-once processing that needs transactions (`transactional.id`, or',
-  '  `processing.guarantee=exactly_once_v2` in Kafka Streams) therefore does not work; use at-least-once processing.',
+  '- **Exactly-once**: with an idempotent producer, a retry neither duplicates nor reorders records. [Transactions](transactions.md)',
+  '  make writes to several partitions and the offsets of a consumer group atomic, in both versions of the protocol (KIP-98 and',
+  '  KIP-890). Two-phase commit (KIP-939) is not supported.',
   '- **ISR**: each partition is a Raft group. A record is committed once a majority of its replicas has fsynced it, whatever',
   '  the in-sync replica set (ISR) is, and only a replica with all committed records can be elected. The ISR is still',
   '  reported in Metadata responses and metrics: it holds the leader and the followers that are reachable and have caught up',
@@ -70,7 +70,8 @@ const guarantees = [
 const clientsIntro = [
   '`npm run compat` runs the clients in the following table, unmodified, against a node started from this repository. The main',
   'compatibility test produces every entry of a Debian package index with each client and each codec, and consumes the records with',
-  'each of the other clients.',
+  'each of the other clients. `npm run compat -- responses` sends the same scripted requests for groups, queues and transactions to',
+  'Kafka 4.4 and to Chronik, and compares the responses; `test/compat/responses/intended.ts` lists the differences with their reasons.',
 ].join('\n')
 
 const loginsIntro = [

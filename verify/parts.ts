@@ -30,17 +30,37 @@ export const PARTS: readonly Part[] = [
       task('sim', '--mode short --from 501 --seeds 2000'),
       task('sim', '--bugs'),
       ['node', 'verify/sim/finds-bugs.ts'],
+      ['node', 'verify/sim/released-determinism.ts'],
     ],
     sample: [
-      task('sim', '--regressions --seeds 500 --minutes 1.5'),
+      task('sim', '--regressions --seeds 500 --minutes 1.2'),
       ['node', 'verify/sim/finds-bugs.ts'],
+      ['node', 'verify/sim/released-determinism.ts'],
     ],
   },
   {
     name: 'operators',
     what: 'backup, pruning, restore, clones, trims and misbehaving object stores in the simulation',
     full: [task('sim', '--mode operators --seeds 1000'), task('sim', '--mode operators --bugs')],
-    sample: [task('sim', '--mode operators --seeds 100 --minutes 1')],
+    sample: [
+      task('sim', '--mode operators --seeds 100 --minutes 0.6'),
+      ['node', 'verify/sim/operators/finds-bugs.ts'],
+    ],
+  },
+  {
+    name: 'transactions',
+    what: 'exactly-once processing under zombies, late requests and failovers in the simulation',
+    full: [
+      task('sim', '--mode transactions --seeds 1000'),
+      task('sim', '--mode transactions --bugs'),
+    ],
+    sample: [task('sim', '--mode transactions --seeds 100 --minutes 0.4')],
+  },
+  {
+    name: 'groups',
+    what: 'classic, consumer and share groups under failovers, pauses and migration in the simulation',
+    full: [task('sim', '--mode groups --seeds 1000'), task('sim', '--mode groups --bugs')],
+    sample: [task('sim', '--mode groups --seeds 100 --minutes 0.4')],
   },
   {
     name: 'storage',
@@ -53,7 +73,7 @@ export const PARTS: readonly Part[] = [
   },
   {
     name: 'model',
-    what: 'the replication protocol as a TLA+ model, and its broken variants',
+    what: 'replication and transactions as TLA+ models, and their broken variants',
     full: [task('model')],
     sample: [],
   },
@@ -78,9 +98,14 @@ export const PARTS: readonly Part[] = [
       chaos('mixed --minutes 5 --seed 1'),
       chaos('disk-full --seed 2'),
       chaos('disaster --seed 3'),
+      chaos('exactly-once --repeat 10 --seed 4'),
       task('chaos-bugs'),
     ],
-    sample: [chaos('mixed --minutes 0.5 --seed 1'), chaos('disaster --seed 3')],
+    sample: [
+      chaos('mixed --minutes 0.5 --seed 1'),
+      chaos('disaster --seed 3'),
+      chaos('exactly-once --seed 4'),
+    ],
   },
   {
     name: 'package',

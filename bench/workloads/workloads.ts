@@ -1,10 +1,13 @@
 // All workloads, in the order in which they are run.
 
+import { churn } from './churn.ts'
 import { crowd } from './crowd.ts'
 import { failing } from './failing.ts'
 import { flatOut } from './flat-out.ts'
+import { queue, transactions } from './java-programs.ts'
 import { oneByOne } from './one-by-one.ts'
 import { openLoop } from './open-loop.ts'
+import { openTransactions } from './open-transactions.ts'
 import { reading } from './reading.ts'
 import { resting } from './resting.ts'
 import { singleRecords } from './single-records.ts'
@@ -24,4 +27,8 @@ export const workloads: readonly Workload[] = [
   ...resting,
   ...failing,
   crowd,
+  transactions,
+  churn,
+  queue,
+  openTransactions,
 ]

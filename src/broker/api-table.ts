@@ -3,6 +3,10 @@
 
 import { APIS, type KnownApi } from '../protocol/apis.ts'
 import { AclOperation, type NeedsOfEach } from '../security/rights.ts'
+import { consumerGroupApis } from './api-tables/consumer-group.ts'
+import { shareFetchApis } from './api-tables/share-fetch.ts'
+import { shareGroupApis } from './api-tables/share-group.ts'
+import { transactionApis } from './api-tables/transaction.ts'
 import { served, type ServedApi } from './dispatcher.ts'
 import { AlterClientQuotasHandler } from './handlers/alter-client-quotas.ts'
 import { AlterConfigsHandler } from './handlers/alter-configs.ts'
@@ -35,7 +39,6 @@ import { InitProducerIdHandler } from './handlers/init-producer-id.ts'
 import { ListConfigResourcesHandler } from './handlers/list-config-resources.ts'
 import { ListOffsetsHandler } from './handlers/list-offsets.ts'
 import { ListPartitionReassignmentsHandler } from './handlers/list-partition-reassignments.ts'
-import { ListTransactionsHandler } from './handlers/list-transactions.ts'
 import { MetadataHandler } from './handlers/metadata.ts'
 import { OffsetForLeaderEpochHandler } from './handlers/offset-for-leader-epoch.ts'
 import { ProduceHandler } from './handlers/produce.ts'
@@ -60,6 +63,9 @@ const configs = (operation: AclOperation): NeedsOfEach => ({
   cluster: [operation],
 })
 
+/** Write is needed on the dead-letter topic that a group's configs name. */
+const changedConfigs: NeedsOfEach = { ...configs(alterConfigs), topic: [alterConfigs, write] }
+
 export function servedApis(services: Services): readonly ServedApi[] {
   const versions = new ApiVersionsHandler(services, () => advertised(table))
   const table: ApiTable = {
@@ -71,6 +77,10 @@ export function servedApis(services: Services): readonly ServedApi[] {
     ...topicApis(services),
     ...clusterApis(services),
     ...tokenApis(services),
+    ...transactionApis(services),
+    ...consumerGroupApis(services),
+    ...shareGroupApis(services),
+    ...shareFetchApis(services),
   }
   return byKey(table)
 }
@@ -157,12 +167,12 @@ function topicApis(services: Services) {
       each: configs(describeConfigs),
     }),
     AlterConfigs: served(APIS.AlterConfigs, new AlterConfigsHandler(services), {
-      each: configs(alterConfigs),
+      each: changedConfigs,
     }),
     IncrementalAlterConfigs: served(
       APIS.IncrementalAlterConfigs,
       new IncrementalAlterConfigsHandler(services),
-      { each: configs(alterConfigs) },
+      { each: changedConfigs },
     ),
     ListConfigResources: served(
       APIS.ListConfigResources,
@@ -215,11 +225,9 @@ function clusterApis(services: Services) {
     DescribeCluster: served(APIS.DescribeCluster, new DescribeClusterHandler(services), {
       each: { cluster: [describe] },
     }),
-    // Of transactional ids, which there are none of: each will need `describe`.
     DescribeProducers: served(APIS.DescribeProducers, new DescribeProducersHandler(services), {
       each: { topic: [read] },
     }),
-    ListTransactions: served(APIS.ListTransactions, new ListTransactionsHandler(), 'nothing'),
   } satisfies Partial<ApiTable>
 }
 

@@ -6,7 +6,9 @@ import type { Env } from '../env/env.ts'
 import type { GroupApi, GroupCoordinatorControl } from '../groups/group-api.ts'
 import type { LogHost } from '../replicated/replicated-log.ts'
 import type { Authorizer } from '../security/authorizer.ts'
+import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts'
 import type { ClusterView } from './cluster-view.ts'
+import type { Share } from '../share/share.ts'
 import type { Deadlines } from './deadlines.ts'
 import type { FetchSessions } from './fetch-sessions.ts'
 import type { Partitions } from './partitions.ts'
@@ -22,12 +24,14 @@ export interface Services {
   readonly host: LogHost
   readonly controller: MetadataView
   readonly groups: GroupApi & GroupCoordinatorControl
+  readonly transactions: TransactionCoordinator
   readonly cluster: ClusterView
   readonly partitions: Partitions
   /** When requests in work are answered as timed out. */
   readonly deadlines: Deadlines
   /** When fetches that wait for data are answered with what there is. */
   readonly longPolls: Deadlines
+  readonly share: Share
   readonly fetchSessions: FetchSessions
   readonly producerIds: ProducerIds
   readonly tokenSecrets: TokenSecrets

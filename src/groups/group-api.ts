@@ -2,6 +2,7 @@
 // in the protocol's own types; a response fits the version that the context names.
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
+import type { GroupConfigs } from '../base/config/group-configs.ts'
 import type { Env } from '../env/env.ts'
 import type { ErrorCode } from '../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../protocol/message.ts'
@@ -15,7 +16,11 @@ import type { offsetCommit } from '../protocol/messages/offset-commit.ts'
 import type { offsetDelete } from '../protocol/messages/offset-delete.ts'
 import type { offsetFetch } from '../protocol/messages/offset-fetch.ts'
 import type { syncGroup } from '../protocol/messages/sync-group.ts'
+import type { ShareStatePort } from '../protocol/share-state-port.ts'
 import type { ReplicatedLog } from '../replicated/replicated-log.ts'
+import type { Route } from '../replicated/shard-router.ts'
+import type { ConsumerGroupDescription } from './consumer/describe.ts'
+import type { GroupShard } from './group-shard.ts'
 
 export interface GroupRequestContext {
   /** '' when the client gave none. */
@@ -97,6 +102,10 @@ export interface GroupCoordinatorControl {
     /** -1 on an error. */
     readonly partition: number
   }>
+  /** For ConsumerGroupDescribe. */
+  describeConsumerGroup(groupId: string): Promise<ConsumerGroupDescription>
+  /** The shard that coordinates the group on this node. The APIs of heartbeat-based groups work on its `host`. */
+  route(groupId: string): Route<GroupShard>
   close(): void
 }
 
@@ -117,6 +126,12 @@ export interface GroupMetadataPort {
   caughtUp(): Promise<boolean>
   /** Of a topic that exists; 16 zero bytes as text otherwise. */
   topicId(topic: string): string
+  topicNames(): Iterable<string>
+  /** Rises whenever topics or ACLs have changed. */
+  topicsVersion(): number
+  /** The cluster's active feature level. */
+  level(): number
+  groupConfigs(groupId: string): GroupConfigs
 }
 
 export interface GroupCoordinatorOptions {
@@ -124,4 +139,6 @@ export interface GroupCoordinatorOptions {
   /** In force now. */
   readonly configs: () => BrokerConfigs
   readonly metadata: GroupMetadataPort
+  /** A function, because the share coordinator is built after this one. Share groups need it. */
+  readonly shareState?: (() => ShareStatePort) | undefined
 }

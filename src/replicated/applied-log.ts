@@ -143,11 +143,15 @@ export class AppliedLog<Entry> {
    * Appends one batch that encodes the entries. They are applied when it commits, before `committed` resolves. Only while
    * serving: what was decided against the state of another epoch must not get in.
    */
-  propose(entries: readonly Entry[], batch: Uint8Array): ProposeResult {
+  propose(
+    entries: readonly Entry[],
+    batch: Uint8Array,
+    writer: Pick<ReplicatedLog, 'append'> = this.log,
+  ): ProposeResult {
     if (this.#serving === undefined) return { kind: 'rejected', reason: 'not-leader' }
     // Commit may be told from within the append; the batch must be known as pending by then.
     this.#proposing = true
-    const result = this.log.append(batch, { expectedEpoch: this.#serving })
+    const result = writer.append(batch, { expectedEpoch: this.#serving })
     this.#proposing = false
     if (result.kind === 'rejected') return result
     const end = result.end.offset
@@ -275,6 +279,10 @@ export class AppliedLog<Entry> {
   async #readCommitted(): Promise<void> {
     while (!this.#closed && this.#appliedTo < this.log.highWatermark) {
       if (this.#looksForSnapshot) return
+      if (this.#missedDeletedRecords) {
+        this.#beginAnew()
+        continue
+      }
       const from = asOffset(Math.max(this.#appliedTo, this.log.logStart))
       const below = this.log.highWatermark
       const life = this.#life
@@ -338,6 +346,12 @@ export class AppliedLog<Entry> {
       tombstonesRemovedBelow > this.#tombstonesRemovedBelow &&
       tombstonesRemovedBelow > this.#appliedTo
     )
+  }
+
+  /** The log start passed records that were not applied here, and tombstones may have been among them. */
+  get #missedDeletedRecords(): boolean {
+    const canReplay = this.#snapshots === undefined && this.#handlers.onBegunAnew !== undefined
+    return canReplay && this.#appliedTo < this.log.logStart
   }
 
   #beginAnew(): void {

@@ -1,11 +1,23 @@
 // The records of a log that state machines replay, batch by batch.
 
 import { asOffset, type Offset } from '../base/brand.ts'
-import { batchesIn, isControlAt, nextOffsetAt } from '../records/batch-header.ts'
+import {
+  batchesIn,
+  isControlAt,
+  isTransactionalAt,
+  nextOffsetAt,
+  NO_PRODUCER_ID,
+  producerIdAt,
+} from '../records/batch-header.ts'
+import { markerAt } from '../records/markers.ts'
 import { type LogRecord, recordsOf } from '../records/read.ts'
 
 export interface RecordBatch {
   readonly records: readonly LogRecord[]
+  /** The producer whose transaction the batch belongs to, or ends; -1 outside transactions. */
+  readonly producerId: number
+  /** Set if the batch is a transaction marker. */
+  readonly marker: 'commit' | 'abort' | undefined
   /** The offset after the batch. */
   readonly next: Offset
 }
@@ -14,8 +26,13 @@ export interface RecordBatch {
 export function readRecordBatches(batches: Uint8Array): RecordBatch[] {
   const read: RecordBatch[] = []
   for (const at of batchesIn(batches)) {
-    const records = isControlAt(batches, at) ? [] : [...recordsOf(batches, at)]
-    read.push({ records, next: asOffset(nextOffsetAt(batches, at)) })
+    const marker = markerAt(batches, at)
+    read.push({
+      records: isControlAt(batches, at) ? [] : [...recordsOf(batches, at)],
+      producerId: isTransactionalAt(batches, at) ? producerIdAt(batches, at) : NO_PRODUCER_ID,
+      marker: marker && (marker.committed ? 'commit' : 'abort'),
+      next: asOffset(nextOffsetAt(batches, at)),
+    })
   }
   return read
 }

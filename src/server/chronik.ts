@@ -19,6 +19,7 @@ import { CallMethod } from '../cluster/methods.ts'
 import { PlaceTaken } from '../cluster/formation.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 import { RaftLogHost } from '../replicated/raft-log-host.ts'
+import type { ShareStatePort } from '../protocol/share-state-port.ts'
 import type { LogHost, ReplicatedLog } from '../replicated/replicated-log.ts'
 import type { Store } from '../storage/store.ts'
 import type { TierAdmin } from '../tiering/tier-admin.ts'
@@ -175,6 +176,8 @@ export class Chronik {
 interface Known {
   metadata?: MetadataView
   http?: AdminHttp
+  /** Resolves once the broker's partitions are open. */
+  readonly broker: PromiseWithResolvers<Broker>
 }
 
 async function startParts(options: ChronikOptions, closing: Closing): Promise<Parts> {
@@ -185,7 +188,7 @@ async function startParts(options: ChronikOptions, closing: Closing): Promise<Pa
   const startConfig = resolveBrokerConfigs({ staticBroker: given })
   const world = options.env ?? (await realEnv())
   const trail = auditTrail(startConfig, { nodeId, metrics, clock: world.clock })
-  const known: Known = {}
+  const known: Known = { broker: Promise.withResolvers() }
   const { env, events } = watched({ ...world, log: trail.watch(world.log) }, options, known)
   declareProcessMetrics(metrics, env)
   closing.add('loop watch', watchLoop(metrics, env))
@@ -224,20 +227,24 @@ async function startParts(options: ChronikOptions, closing: Closing): Promise<Pa
 
   options.observer?.follows?.(controller)
 
-  const groups = openGroups(env, { controller, host }, closing)
+  // The group coordinator gets its first partition when the broker opens.
+  const shareState = (): ShareStatePort => broker.share.state
+  const groups = openGroups(env, { controller, host, shareState }, closing)
   const objects = await openObjectStorage({
     ...{ env, nodeId, config, dataDir, controller, metrics, closing, bounds: options.tiering },
   })
   const olderRecordsOf = objects && ((of: ReplicatedLog) => objects.recordsOf(of))
   const shared = { env, nodeId, host, controller, groups, metrics, authorizer, olderRecordsOf }
-  const broker = newBroker(options, certificates.listeners, shared)
+  const { calls } = node.cluster
+  const broker = newBroker(options, certificates.listeners, { ...shared, calls })
   closing.add('broker', () => broker.close())
   declareClusterMetrics(metrics, {
     ...{ nodeId, host, controller, groups },
-    timers: env.timers,
-    cluster: node.cluster,
+    ...{ timers: env.timers, cluster: node.cluster, share: broker.share },
+    partitions: broker.partitions,
   })
   await broker.open()
+  known.broker.resolve(broker)
   const cleaner = objects?.serve(broker)
   const bound = advertise(listeners, await broker.bind())
   await register(controller, env, {
@@ -256,7 +263,7 @@ async function startParts(options: ChronikOptions, closing: Closing): Promise<Pa
   const admin = clusterAdmin({ env, nodeId, node, suspects, controller, broker, log, moves })
   const parts = { env, nodeId, dataDir, admin, losses, controller, broker, host, metrics, events }
   const own = await ownClients({ env, nodeId, broker, cluster: node.cluster })
-  const served = { ...parts, calls: node.cluster.calls, listeners: bound, own, cleaner }
+  const served = { ...parts, calls, listeners: bound, own, cleaner }
   closing.add('audit trail', await trail.open(served))
   const held = { env, nodeId, controller, node, closing }
   const once = OnceInSync.watch(held)
@@ -281,7 +288,7 @@ async function openMetadata(
     readonly closing: Closing
     readonly http: AdminHttp
   },
-  known: { metadata?: MetadataView },
+  known: Known,
 ) {
   const { env, nodeId, store, metrics, staticConfigs, levels, closing, http } = parts
   const { node, voters, clusterId: formed, isCluster } = parts
@@ -295,7 +302,10 @@ async function openMetadata(
     voters,
     ...(formed === undefined ? {} : { clusterId: formed }),
   })
-  const losses = lossAdmin({ ...parts, log: env.log, metadata: () => known.metadata })
+  const losses = lossAdmin({
+    ...{ ...parts, log: env.log, metadata: () => known.metadata },
+    checkOrphans: () => void known.broker.promise.then((one) => one.transactions.checkOrphans()),
+  })
   await http.offer(losses)
   const local = await Controller.open({
     ...{ log, nodeId, env, staticConfigs, levels },
@@ -340,13 +350,22 @@ function followLevel(parts: {
 
 function openGroups(
   env: Env,
-  { controller, host }: { readonly controller: MetadataView; readonly host: LogHost },
+  {
+    controller,
+    host,
+    shareState,
+  }: {
+    readonly controller: MetadataView
+    readonly host: LogHost
+    readonly shareState: () => ShareStatePort
+  },
   closing: Closing,
 ): GroupCoordinator {
   const groups = new GroupCoordinator({
     env,
     configs: () => controller.brokerConfigs(),
     metadata: groupMetadata(controller, host),
+    shareState,
   })
   closing.add('groups', () => groups.close())
   return groups

@@ -154,8 +154,7 @@ async function provideKafka(): Promise<string | undefined> {
   const pom = path.join(here, 'pom.xml')
   const version = /<kafka.version>(.*)<\/kafka.version>/.exec(readFileSync(pom, 'utf8'))?.[1] ?? ''
   const have = existsSync(kafkaLibraries) ? readdirSync(kafkaLibraries) : []
-  const wanted = ['kafka_2.13', 'connect-mirror'].map((name) => `${name}-${version}.jar`)
-  if (wanted.every((jar) => have.includes(jar))) return undefined
+  if (have.includes(`kafka_2.13-${version}.jar`)) return undefined
   return mavenJars(pom, kafkaLibraries, 'Kafka')
 }
 
@@ -194,7 +193,7 @@ export function goClients(): string {
   return builtFrom('go', filesIn('go'))
 }
 
-function builtFrom(what: string, sources: readonly string[]): string {
+export function builtFrom(what: string, sources: readonly string[]): string {
   const hash = createHash('sha256')
   for (const source of sources) hash.update(readFileSync(source))
   return path.join(cacheDirectory, `${what}-${hash.digest('hex').slice(0, 12)}`)
@@ -214,13 +213,17 @@ function filesIn(folder: string): string[] {
     .map((name) => path.join(directory, name))
 }
 
-async function buildGoProgram(sources: string, program: string): Promise<string | undefined> {
+/** `sources` is a folder with a Go module, relative to this file or absolute. */
+export async function buildGoProgram(
+  sources: string,
+  program: string,
+): Promise<string | undefined> {
   if (existsSync(program)) return undefined
   const noGo = await orInstall(() => works('go', ['version']), ['golang-go'])
   if (noGo !== undefined) return noGo
   const staging = `${program}.${process.pid}`
   const build = ['build', '-trimpath', '-o', staging, '.']
-  const done = await run('go', build, { cwd: path.join(here, sources), timeoutMs: 600_000 })
+  const done = await run('go', build, { cwd: path.resolve(here, sources), timeoutMs: 600_000 })
   if (done.code !== 0) return `${sources} could not be built:\n${done.stderr}`
   renameSync(staging, program)
   return undefined
@@ -230,13 +233,9 @@ async function compileClient(): Promise<string | undefined> {
   const classes = javaClasses()
   if (existsSync(classes)) return undefined
   const staging = `${classes}.${process.pid}`
-  const done = await run('javac', [
-    '-cp',
-    path.join(kafkaLibraries, '*'),
-    '-d',
-    staging,
-    ...javaSources(),
-  ])
+  const options = ['-J-XX:TieredStopAtLevel=1', '-J-XX:+UseSerialGC', '-proc:none', '-d', staging]
+  const args = [...options, '-cp', path.join(kafkaLibraries, '*'), ...javaSources()]
+  const done = await run('javac', args, { timeoutMs: 300_000 })
   if (done.code !== 0) return `the Java client does not compile:\n${done.stderr}`
   renameSync(staging, classes)
   return undefined

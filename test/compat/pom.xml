@@ -6,7 +6,7 @@
   <artifactId>compat</artifactId>
   <version>1</version>
   <properties>
-    <kafka.version>4.3.0</kafka.version>
+    <kafka.version>4.4.0</kafka.version>
     <log4j.version>2.25.1</log4j.version>
   </properties>
   <dependencies>
@@ -18,11 +18,6 @@
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-tools</artifactId>
-      <version>${kafka.version}</version>
-    </dependency>
-    <dependency>
-      <groupId>org.apache.kafka</groupId>
-      <artifactId>connect-mirror</artifactId>
       <version>${kafka.version}</version>
     </dependency>
     <dependency>

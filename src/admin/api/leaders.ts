@@ -2,6 +2,7 @@
 
 import type { BrokerConnection } from '../../client/connection.ts'
 import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
+import { type Isolation, ISOLATION_CODES } from '../../client/consumer-options.ts'
 import { byTopic, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
 import type { Timers } from '../../env/env.ts'
 import { Turns } from '../../env/turns.ts'
@@ -22,7 +23,7 @@ const EARLIEST_LOCAL = -4
 
 export interface PartitionExtent {
   readonly logStart: number
-  /** The high watermark. */
+  /** The high watermark; under `read_committed`, the last stable offset. */
   readonly end: number
 }
 
@@ -53,10 +54,11 @@ function countOf({ admin }: Here, topic: string): number {
 export async function extentsOf(
   here: Here,
   partitions: readonly TopicPartition[],
+  isolation: Isolation = 'read_uncommitted',
 ): Promise<ByPartition<PartitionExtent>> {
   const [starts, ends] = await Promise.all([
     offsetsAt(here, partitions, EARLIEST),
-    offsetsAt(here, partitions, LATEST),
+    offsetsAt(here, partitions, LATEST, isolation),
   ])
   const extents = new Map<string, PartitionExtent>()
   for await (const [key, end] of new Turns(here.timers).each(ends)) {
@@ -73,6 +75,51 @@ export function endsOf(
   return offsetsAt(here, partitions, LATEST)
 }
 
+export function stableEndsOf(
+  here: Here,
+  partitions: readonly TopicPartition[],
+): Promise<ByPartition<number>> {
+  return offsetsAt(here, partitions, LATEST, 'read_committed')
+}
+
+export interface EndAhead {
+  /** The high watermark. */
+  readonly end: number
+  /** A lower bound of the markers and aborted records from `lagFrom` up to `end`. */
+  readonly skipped: number
+}
+
+/** `lagFrom`: a reader's offset, or -1. Each partition may be named once. */
+export function endsAhead(
+  here: Here,
+  readers: readonly (TopicPartition & { readonly lagFrom: number })[],
+): Promise<ByPartition<EndAhead>> {
+  return askLeaders(here, readers, async (connection, led) => {
+    const from = new Map(led.map((one) => [keyOf(one), one.lagFrom]))
+    const answer = await connection.request(listOffsets, () => ({
+      replicaId: -1,
+      isolationLevel: ISOLATION_CODES.read_uncommitted,
+      topics: byTopic(led).map(([name, list]) => ({
+        name,
+        partitions: list.map(({ partition, lagFrom }) => ({
+          partitionIndex: partition,
+          timestamp: LATEST,
+          lagFrom,
+        })),
+      })),
+    }))
+    return answer.topics.flatMap(({ name, partitions }) =>
+      partitions
+        .filter(({ errorCode }) => errorCode === 0)
+        .map(({ partitionIndex, offset: end, lag }) => {
+          const key = keyOf({ topic: name, partition: partitionIndex })
+          const skipped = lag < 0 ? 0 : Math.max(0, end - (from.get(key) ?? end) - lag)
+          return [key, { end, skipped }] as const
+        }),
+    )
+  })
+}
+
 /** Where the logs of their leaders begin on disk. */
 export function localStartsOf(
   here: Here,
@@ -86,11 +133,12 @@ export function offsetsAt(
   here: Here,
   partitions: readonly TopicPartition[],
   timestampMs: number,
+  isolation: Isolation = 'read_uncommitted',
 ): Promise<ByPartition<number>> {
   return askLeaders(here, partitions, async (connection, led) => {
     const answer = await connection.request(listOffsets, () => ({
       replicaId: -1,
-      isolationLevel: 0,
+      isolationLevel: ISOLATION_CODES[isolation],
       topics: byTopic(led).map(([name, list]) => ({
         name,
         partitions: list.map(({ partition }) => ({
@@ -173,12 +221,12 @@ export function noLeader({ topic, partition }: TopicPartition): ApiError {
   )
 }
 
-async function askLeaders<T>(
+export async function askLeaders<T, Asked extends TopicPartition>(
   here: Here,
-  partitions: readonly TopicPartition[],
+  partitions: readonly Asked[],
   ask: (
     connection: BrokerConnection,
-    led: readonly TopicPartition[],
+    led: readonly Asked[],
   ) => Promise<readonly (readonly [string, T])[]>,
 ): Promise<ByPartition<T>> {
   const found = new Map<string, T>()
@@ -198,11 +246,11 @@ async function askLeaders<T>(
 }
 
 /** Without those that nobody leads. */
-async function byLeader(
+async function byLeader<Asked extends TopicPartition>(
   { admin, timers }: Here,
-  partitions: readonly TopicPartition[],
-): Promise<ReadonlyMap<number, readonly TopicPartition[]>> {
-  const leaders = new Map<number, TopicPartition[]>()
+  partitions: readonly Asked[],
+): Promise<ReadonlyMap<number, readonly Asked[]>> {
+  const leaders = new Map<number, Asked[]>()
   for await (const one of new Turns(timers).each(partitions)) {
     const [view] = admin.eachPartition(one.topic, one.partition)
     const leader = view?.leader ?? null
@@ -219,11 +267,12 @@ export async function askNode<T>(
   { kafka }: Here,
   nodeId: number,
   ask: (connection: BrokerConnection) => Promise<T>,
+  timeoutMs = ASK_MS_MAX,
 ): Promise<T | undefined> {
   const address = kafka.addressOf(nodeId)
   if (address === undefined) return undefined
   const { cluster } = kafka
-  return within(cluster.env.timers, ASK_MS_MAX, cluster.connectionTo(address).then(ask))
+  return within(cluster.env.timers, timeoutMs, cluster.connectionTo(address).then(ask))
 }
 
 function within<T>(timers: Timers, ms: number, asked: Promise<T>): Promise<T | undefined> {

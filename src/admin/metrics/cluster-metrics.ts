@@ -8,7 +8,13 @@ import type { GroupCoordinator } from '../../groups/group-coordinator.ts'
 import { declareGroupMetrics } from '../../groups/group-metrics.ts'
 import type { ClusterNode } from '../../cluster/cluster-node.ts'
 import type { RaftLogHost } from '../../replicated/raft-log-host.ts'
+import type { Share } from '../../share/share.ts'
 import { EndOffsets } from './end-offsets.ts'
+import {
+  type ReaderPosition,
+  SkippedOffsets,
+  type SkippedOffsetsOptions,
+} from './skipped-offsets.ts'
 
 export interface ClusterParts {
   readonly nodeId: NodeId
@@ -17,10 +23,12 @@ export interface ClusterParts {
   readonly host: RaftLogHost
   readonly controller: MetadataView
   readonly groups: GroupCoordinator
+  readonly share: Pick<Share, 'coordinatedTopics' | 'coordinatedPositions' | 'declareMetrics'>
+  readonly partitions: SkippedOffsetsOptions['partitions']
 }
 
 export function declareClusterMetrics(metrics: Metrics, parts: ClusterParts): void {
-  const { nodeId, host, controller, groups, cluster } = parts
+  const { nodeId, host, controller, groups, share, cluster } = parts
   metrics.read(
     'gauge',
     { name: 'chronik_controller_id', help: 'Node id of the controller; -1 if none is known' },
@@ -53,17 +61,52 @@ export function declareClusterMetrics(metrics: Metrics, parts: ClusterParts): vo
       }
     },
   )
-  const ends = new EndOffsets({ ...parts, calls: cluster.calls, topics: () => topicsRead(groups) })
+  const ends = new EndOffsets({
+    ...parts,
+    calls: cluster.calls,
+    topics: () => topicsRead(groups, share),
+  })
+  const skipped = new SkippedOffsets({
+    ...parts,
+    calls: cluster.calls,
+    positions: () => positionsOf(groups, share),
+  })
   metrics.beforeReading(() => ends.refresh())
-  declareGroupMetrics(metrics, groups, (topic, partition) => ends.of(topic, partition))
+  metrics.beforeReading(() => skipped.refresh())
+  declareGroupMetrics(metrics, groups, (topic, partition, offset) => {
+    const end = ends.of(topic, partition)
+    if (end === undefined) return undefined
+    return Math.max(0, end - offset - skipped.of({ topic, partition, offset, readCommitted: true }))
+  })
+  share.declareMetrics(metrics, {
+    endOf: (topic, partition) => ends.of(topic, partition),
+    skippedFrom: (position) => skipped.withDeleted(position),
+  })
+}
+
+/** The broker does not know a consumer group's isolation level, and assumes `read_committed`. */
+function* positionsOf(
+  groups: GroupCoordinator,
+  share: ClusterParts['share'],
+): Iterable<ReaderPosition | Pause> {
+  for (const { committed } of groups.coordinated()) {
+    for (const { topic, partition, entry } of committed) {
+      yield { topic, partition, offset: entry.offset, readCommitted: true }
+    }
+    yield undefined
+  }
+  yield* share.coordinatedPositions()
 }
 
 /** Offsets that are looked at before others have their turn. */
 const OFFSETS_PER_TURN = 2_000
 
-/** Those that groups have committed offsets of. */
-function* topicsRead(groups: GroupCoordinator): Iterable<string | Pause> {
-  const topics = new Set<string>()
+/** Those that groups have committed offsets or share state of. */
+function* topicsRead(
+  groups: GroupCoordinator,
+  share: ClusterParts['share'],
+): Iterable<string | Pause> {
+  const topics = share.coordinatedTopics()
   let seen = 0
   for (const { committed } of groups.coordinated()) {
     for (const { topic } of committed) {

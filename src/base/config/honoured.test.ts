@@ -6,6 +6,8 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { brokerConfigs } from './broker-configs.ts'
 import type { AnyConfigDefinition } from './definition.ts'
+import { groupConfigs } from './group-configs.ts'
+import { groupDefaultConfigs } from './group-default-configs.ts'
 import { topicConfigs } from './topic-configs.ts'
 
 const SOURCE = join(import.meta.dirname, '..', '..')
@@ -48,10 +50,12 @@ test('every config that can be set is read by the node', () => {
   // The tables name each; what reads one there takes it from the configs in force.
   const isRead = (name: string) =>
     others.includes(`'${name}'`) || tables.includes(`config['${name}']`)
-  const unread = (name: string) => !isRead(name) && !KEPT_ANYWAY.has(name)
-  const settable = [...Object.entries(brokerConfigs), ...Object.entries(topicConfigs)].filter(
-    ([, definition]) => canBeSet(definition),
-  )
+  // The defaults and bounds of group configs take effect through those.
+  const unread = (name: string) =>
+    !isRead(name) && !KEPT_ANYWAY.has(name) && !Object.hasOwn(groupDefaultConfigs, name)
+  const settable = [brokerConfigs, topicConfigs, groupConfigs]
+    .flatMap((table) => Object.entries<AnyConfigDefinition>(table))
+    .filter(([, definition]) => canBeSet(definition))
   assert.ok(settable.length > 35, `only ${settable.length} configs can be set`)
   assert.deepEqual(
     settable.map(([name]) => name).filter((name) => unread(name)),

@@ -137,6 +137,12 @@ const kafkaOnly: readonly KafkaOnly[] = [
       'fetch.purgatory.purge.interval.requests',
       'producer.purgatory.purge.interval.requests',
       'share.fetch.purgatory.purge.interval.requests',
+      'share.coordinator.append.linger.ms',
+      'share.coordinator.cached.buffer.max.bytes',
+      'share.coordinator.load.buffer.size',
+      'share.coordinator.state.topic.compression.codec',
+      'share.coordinator.state.topic.min.isr',
+      'share.coordinator.threads',
       'producer.id.expiration.check.interval.ms',
       'max.request.partition.size.limit',
     ],
@@ -156,23 +162,36 @@ const kafkaOnly: readonly KafkaOnly[] = [
     why: 'replication quotas are not supported',
   },
   {
-    names: [
-      'transaction.',
-      'transactional.id.expiration.ms',
-      'add.partitions.to.txn.retry.backoff.ms',
-      'add.partitions.to.txn.retry.backoff.max.ms',
-    ],
-    why: 'transactions are not supported yet',
+    names: ['add.partitions.to.txn.retry.backoff.ms', 'add.partitions.to.txn.retry.backoff.max.ms'],
+    why: 'the transaction coordinator holds such a request until it can go on, so nothing is retried',
   },
   {
-    names: [
-      'group.consumer.',
-      'group.coordinator.rebalance.protocols',
-      'group.share.',
-      'group.streams.',
-      'share.coordinator.',
-    ],
-    why: 'only classic consumer groups are supported so far',
+    names: ['transaction.partition.verification.enable'],
+    why: 'partitions always verify a transaction with its coordinator',
+  },
+  {
+    names: ['transaction.state.log.min.isr'],
+    why: 'transaction state is committed once a majority of its replicas has fsynced it',
+  },
+  {
+    names: ['transaction.state.log.load.buffer.size'],
+    why: 'every replica keeps the transaction state in memory, so a new coordinator loads nothing',
+  },
+  {
+    names: ['transaction.two.phase.commit.enable'],
+    why: 'two-phase commit (KIP-939) is not supported',
+  },
+  {
+    names: ['group.share.', 'group.streams.'],
+    why: 'streams groups are not supported, and share groups need no such setting',
+  },
+  {
+    names: ['group.coordinator.rebalance.protocols'],
+    why: 'the classic, consumer and share protocols are always enabled, and streams groups are not supported',
+  },
+  {
+    names: ['group.consumer.assignor.offload.enable', 'group.consumer.regex.refresh.interval.ms'],
+    why: 'assignors run on the event loop, and patterns are resolved again whenever topics or ACLs change',
   },
   {
     names: ['remote.log.storage.system.enable'],

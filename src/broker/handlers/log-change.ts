@@ -18,6 +18,9 @@ const CHANGES = {
   groupsDeleted: ['group.delete', 'groups deleted', 'groups'],
   offsetsReset: ['offsets.reset', 'offsets committed from outside the group', 'offsets'],
   offsetsDeleted: ['offsets.delete', 'committed offsets deleted', 'partitions'],
+  transactionsAborted: ['transaction.abort', 'transactions aborted', 'transactions'],
+  shareOffsetsReset: ['offsets.reset', 'start offsets of a share group set', 'offsets'],
+  shareOffsetsDeleted: ['offsets.delete', 'offsets of a share group deleted', 'topics'],
   aclsCreated: ['acl.create', 'ACLs created', 'rules'],
   aclsDeleted: ['acl.delete', 'ACLs deleted', 'rules'],
   credentialsSet: ['user.upsert', 'SCRAM credentials set', 'users'],
@@ -60,6 +63,10 @@ const VALUE_CHARACTERS_MAX = 1_000
 /** Of IncrementalAlterConfigs: set, delete, append, subtract. */
 const OPERATORS = ['=', '=', '+=', '-=']
 const DELETE = 1
+const RESOURCE_KINDS: ReadonlyMap<number, string> = new Map([
+  [ResourceType.topic, 'topic'],
+  [ResourceType.group, 'group'],
+])
 
 interface ConfigResource {
   readonly resourceType: number
@@ -92,6 +99,6 @@ function configsText({ resourceType, resourceName, configs }: ConfigsAsked): str
     const text = value === null || configOperation === DELETE ? '' : auditedConfigValue(name, value)
     return `${name}${OPERATORS[configOperation] ?? '='}${shortened(text, VALUE_CHARACTERS_MAX)}`
   })
-  const kind = resourceType === ResourceType.topic ? 'topic' : 'node'
+  const kind = RESOURCE_KINDS.get(resourceType) ?? 'node'
   return `${kind} ${resourceName === '' ? '*' : resourceName}: ${said.join(' ')}`
 }

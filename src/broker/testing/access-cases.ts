@@ -17,6 +17,8 @@ export interface AccessCase {
   /** The highest where absent. */
   readonly versions?: readonly number[]
   readonly request: object
+  /** Further fields, for an API that names topics only by id: given the id of `there`. */
+  readonly byTopicId?: (topicId: string) => object
   /** On a connection of a user who has logged in. */
   readonly asUser?: boolean
   /** The codes in the answer to who may do nothing, each once. */
@@ -35,7 +37,15 @@ const ofNodeAndGroup = [
   { resourceType: 4, resourceName: '1', configs: [] },
   { resourceType: 32, resourceName: 'g', configs: [] },
 ]
+const deadLetterTopic = {
+  name: 'errors.deadletterqueue.topic.name',
+  configOperation: 0,
+  value: 'dlq.g',
+}
+const withDeadLetterTopic = [{ resourceType: 32, resourceName: 'g', configs: [deadLetterTopic] }]
 const member = { groupId: 'g', memberId: 'm', generationId: 1 }
+const producer = { transactionalId: 'x', producerId: 1, producerEpoch: 0 }
+const shared = [{ topicName: 'there', partitions: [] }]
 const filter = {
   resourceTypeFilter: 1,
   resourceNameFilter: null,
@@ -44,6 +54,9 @@ const filter = {
   operation: 1,
   permissionType: 1,
 }
+const acknowledging = (acknowledgementBatches: readonly object[]) => (topicId: string) => ({
+  topics: [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches }] }],
+})
 const AS_USER = { asUser: true }
 const byName = (name: string) => ({ ...fetchRequest(name, 0).topics[0]! })
 
@@ -96,6 +109,20 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
       refused: [GROUP],
     },
   ],
+  TxnOffsetCommit: [
+    {
+      versions: [0, 5],
+      request: {
+        ...{ transactionalId: 'x', groupId: 'g', producerId: 1, producerEpoch: 0 },
+        topics: topics.map(({ name }) => ({ name, partitions: committed })),
+      },
+      refused: [TRANSACTIONAL_ID],
+    },
+  ],
+  ConsumerGroupHeartbeat: [
+    { request: { ...member, memberEpoch: 0, subscribedTopicNames: ['there'] }, refused: [GROUP] },
+  ],
+  ConsumerGroupDescribe: [{ request: { groupIds: ['g', 'h'] }, refused: [GROUP] }],
   OffsetFetch: [
     {
       versions: [1, 7],
@@ -205,6 +232,7 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
   AlterConfigs: [
     { request: { resources: configured, validateOnly: true }, refused: [TOPIC] },
     { request: { resources: ofNodeAndGroup, validateOnly: true }, refused: [CLUSTER, GROUP] },
+    { request: { resources: withDeadLetterTopic, validateOnly: true }, refused: [GROUP] },
   ],
   DescribeLogDirs: [{ request: { topics: null }, refused: [CLUSTER] }],
   CreatePartitions: [
@@ -257,11 +285,23 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
   IncrementalAlterConfigs: [
     { request: { resources: configured, validateOnly: true }, refused: [TOPIC] },
     { request: { resources: ofNodeAndGroup, validateOnly: true }, refused: [CLUSTER, GROUP] },
+    { request: { resources: withDeadLetterTopic, validateOnly: true }, refused: [GROUP] },
   ],
   ListPartitionReassignments: [{ request: { topics: null }, refused: [CLUSTER] }],
   OffsetDelete: [
     { request: { groupId: 'g', topics: [{ name: 'there', partitions }] }, refused: [GROUP] },
   ],
+  ShareGroupHeartbeat: [
+    { request: { ...member, memberEpoch: 0, subscribedTopicNames: ['there'] }, refused: [GROUP] },
+  ],
+  ShareGroupDescribe: [
+    { request: { groupIds: ['g'], includeAuthorizedOperations: false }, refused: [GROUP] },
+  ],
+  DescribeShareGroupOffsets: [
+    { request: { groups: [{ groupId: 'g', topics: shared }] }, refused: [GROUP] },
+  ],
+  AlterShareGroupOffsets: [{ request: { groupId: 'g', topics: shared }, refused: [GROUP] }],
+  DeleteShareGroupOffsets: [{ request: { groupId: 'g', topics: shared }, refused: [GROUP] }],
   AlterClientQuotas: [
     { request: { entries: [{ entity: [], ops: [] }], validateOnly: true }, refused: [CLUSTER] },
   ],
@@ -277,6 +317,29 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
   SaslAuthenticate: [
     { request: { authBytes: new Uint8Array(0) }, refused: [ErrorCode.ILLEGAL_SASL_STATE] },
   ],
+  ShareFetch: [
+    {
+      request: {
+        ...{
+          groupId: 'g',
+          memberId: 'm',
+          shareSessionEpoch: 0,
+          topics: [],
+          forgottenTopicsData: [],
+        },
+        ...{ maxWaitMs: 0, minBytes: 1, maxRecords: 1, batchSize: 1 },
+      },
+      byTopicId: acknowledging([]),
+      refused: [GROUP],
+    },
+  ],
+  ShareAcknowledge: [
+    {
+      request: { groupId: 'g', memberId: 'm', shareSessionEpoch: 1, topics: [] },
+      byTopicId: acknowledging([{ firstOffset: 0, lastOffset: 0, acknowledgeTypes: [1] }]),
+      refused: [GROUP],
+    },
+  ],
   DescribeQuorum: [{ request: { topics: [] }, refused: [CLUSTER] }],
   UpdateFeatures: [{ request: { featureUpdates: [], validateOnly: true }, refused: [CLUSTER] }],
   DescribeCluster: [{ request: { includeClusterAuthorizedOperations: true }, refused: [] }],
@@ -285,6 +348,39 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
       request: { topics: topics.map(({ name }) => ({ name, partitionIndexes: [0] })) },
       refused: [TOPIC],
     },
+  ],
+  AddPartitionsToTxn: [
+    {
+      versions: [0, 3],
+      request: {
+        ...{ v3AndBelowTransactionalId: 'x', v3AndBelowProducerId: 1, v3AndBelowProducerEpoch: 0 },
+        v3AndBelowTopics: [{ name: 'there', partitions: [0] }],
+      },
+      refused: [TRANSACTIONAL_ID],
+    },
+    // Kafka answers CLUSTER here: it keeps these versions for brokers.
+    {
+      request: { transactions: [{ ...producer, topics: [{ name: 'there', partitions: [0] }] }] },
+      refused: [TRANSACTIONAL_ID],
+    },
+  ],
+  AddOffsetsToTxn: [{ request: { ...producer, groupId: 'g' }, refused: [TRANSACTIONAL_ID] }],
+  EndTxn: [{ request: { ...producer, committed: true }, refused: [TRANSACTIONAL_ID] }],
+  WriteTxnMarkers: [
+    {
+      request: {
+        markers: [
+          {
+            ...{ producerId: 1, producerEpoch: 0, transactionResult: false, coordinatorEpoch: 0 },
+            topics: [{ name: 'there', partitionIndexes: [0] }],
+          },
+        ],
+      },
+      refused: [CLUSTER],
+    },
+  ],
+  DescribeTransactions: [
+    { request: { transactionalIds: ['x', 'open'] }, refused: [TRANSACTIONAL_ID] },
   ],
   ListTransactions: [{ request: { stateFilters: [], producerIdFilters: [] }, refused: [] }],
   ListConfigResources: [{ request: { resourceTypes: [] }, refused: [CLUSTER] }],

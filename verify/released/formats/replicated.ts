@@ -65,6 +65,7 @@ type Later =
   | 'clientQuota'
   | 'tier'
   | 'bucketLease'
+  | 'groupConfig'
 
 /** By type, so that none is forgotten. */
 const metadataRecords: {
@@ -124,6 +125,7 @@ const laterParts: readonly string[] = [
   'tiers',
   'formerManifests',
   'bucketLease',
+  'groupConfigs',
 ]
 
 const sharedPart = (state: object): object =>

@@ -3,7 +3,8 @@
 import { keyOf, type TopicPartition } from '../../../client/partition-offsets.ts'
 import { Turns } from '../../../env/turns.ts'
 import { ApiError } from '../../errors.ts'
-import type { Handlers, Here } from '../here.ts'
+import { type Handlers, type Here, withScanSlot } from '../here.ts'
+import { widenedToHold } from '../latest-ranges.ts'
 import {
   allPartitions,
   checkPartitions,
@@ -29,12 +30,15 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
     const partitions = chosen(here, topic, { query, start })
     const filter = recordFilter(query)
     let matched = 0
-    const { ranges, result } = await inTurn(here, async () => {
+    const { ranges, result } = await withScanSlot(here, async () => {
       meter.beginFetch()
-      const ranges = await rangesOf(here, partitions, { query, start })
+      const found = await rangesOf(here, partitions, { query, start })
+      const ranges =
+        start.kind === 'latest' ? await widenedToHold(here, topic, found, start.count) : found
       const result = await scanRecords(here, {
         topic,
         partitions: ranges,
+        isolation: query.isolation,
         limit: start.kind === 'latest' ? start.count : query.limit,
         newest: start.kind === 'latest',
         matches: (record) => filter(record) && ++matched > 0,
@@ -123,9 +127,11 @@ async function rangesOf(
   const untilMs = query.until === undefined ? undefined : timeOf(query.until, 'until')
   const [extents, begins, ends] = await untilAllTold(here, partitions.length, () =>
     Promise.all([
-      extentsOf(here, partitions),
-      start.kind === 'time' ? offsetsAt(here, partitions, start.timeMs) : undefined,
-      untilMs === undefined ? undefined : offsetsAt(here, partitions, untilMs),
+      extentsOf(here, partitions, query.isolation),
+      start.kind === 'time'
+        ? offsetsAt(here, partitions, start.timeMs, query.isolation)
+        : undefined,
+      untilMs === undefined ? undefined : offsetsAt(here, partitions, untilMs, query.isolation),
     ]),
   )
   const ranges: ReadRange[] = []
@@ -166,15 +172,4 @@ function beginOf(
     case 'latest':
       return Math.max(to - start.count, logStart)
   }
-}
-
-function inTurn<T>({ scans }: Here, scan: () => Promise<T>): Promise<T> {
-  return new Promise((resolve, reject) => {
-    scans.run(
-      () =>
-        void scan()
-          .then(resolve, reject)
-          .finally(() => scans.release()),
-    )
-  })
 }

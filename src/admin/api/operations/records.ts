@@ -81,7 +81,7 @@ export const recordOperations = {
         z.optional(offsets()),
       ),
       latest: about(
-        'How many of the newest records to return. With a filter and `latest=N`, only the last N offsets of each partition ' +
+        'How many of the newest records to return. With a filter and `latest=N`, only about the last N records of each partition ' +
           'are searched for matching records.',
         z.optional(whole(1, RECORDS_MAX)),
       ),
@@ -93,6 +93,11 @@ export const recordOperations = {
       until: about(
         'Stop before the first record with this timestamp or a later one.',
         z.optional(time()),
+      ),
+      isolation: about(
+        'With `read_committed`, the default, each partition ends at its last stable offset, and the records of aborted ' +
+          'transactions are skipped. `read_uncommitted` returns every record up to the high watermark.',
+        z._default(z.enum(['read_committed', 'read_uncommitted']), 'read_committed'),
       ),
       limit: about(
         `The maximum number of records; default ${RECORDS_DEFAULT}.`,

@@ -1,0 +1,7 @@
+// The types of group, besides classic ones, whose records this build reads.
+
+import { CONSUMER_GROUP_KIND } from './consumer/consumer-group.ts'
+import type { GroupKind } from './heartbeat/heartbeat-group.ts'
+import { SHARE_GROUP_KIND } from './share/share-group.ts'
+
+export const GROUP_KINDS: readonly GroupKind[] = [CONSUMER_GROUP_KIND, SHARE_GROUP_KIND]

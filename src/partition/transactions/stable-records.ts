@@ -1,0 +1,118 @@
+// What a `read_committed` reader must know of a partition: the last stable offset, and the aborted transactions below it, wherever
+// their records are.
+
+import { asOffset, type Offset } from '../../base/brand.ts'
+import { Level } from '../../base/format-level.ts'
+import { hasTransactionalBatch } from '../../records/markers.ts'
+import type { AbortedRange, OlderRecords } from '../../replicated/older-records.ts'
+import type { ReplicatedLog } from '../../replicated/replicated-log.ts'
+import { type StoredBytes, StoreError } from '../../storage/store.ts'
+import type { ProducerTracker } from '../producer-tracker.ts'
+import type { AbortedIndex } from './aborted-index.ts'
+import { abortedAmong } from './aborted-set.ts'
+
+const NONE: readonly AbortedRange[] = []
+
+export interface StableRecordsOptions {
+  readonly log: ReplicatedLog
+  readonly older: OlderRecords | undefined
+  readonly producers: ProducerTracker
+  readonly index: AbortedIndex
+  readonly formatLevel: () => number
+}
+
+export class StableRecords {
+  readonly #options: StableRecordsOptions
+
+  constructor(options: StableRecordsOptions) {
+    this.#options = options
+  }
+
+  /** Undefined while the producer state or the aborted index is loading. Never below the log start offset. */
+  get lastStableOffset(): Offset | undefined {
+    const { log, producers, index } = this.#options
+    if (this.#hasNoTransactions) return log.highWatermark
+    if (!producers.inStep || !index.isLoaded) return undefined
+    const stable = producers.state.ledger.lastStableOffset(log.highWatermark)
+    return asOffset(Math.max(stable, log.logStart))
+  }
+
+  /**
+   * Where `read_committed` consumers stop: the last stable offset. Nothing repairs a partition's only replica, so if damage keeps it from
+   * loading and it shows no transaction before the damage, they read up to the high watermark. `abortedOf` then refuses every
+   * transactional batch, so no consumer reads past one.
+   */
+  get readableEnd(): Offset | undefined {
+    const end = this.lastStableOffset
+    if (end !== undefined) return end
+    const { log, producers } = this.#options
+    const isPlain = producers.failedWithoutTransactions && log.voters.length === 1
+    return isPlain ? log.highWatermark : undefined
+  }
+
+  /** The last attempt to load could not read the log. */
+  get hasFailed(): boolean {
+    return this.#options.producers.hasFailed || this.#options.index.hasFailed
+  }
+
+  /** Retries a load that failed. Resolves when none is under way; the last stable offset may still be unknown. */
+  async load(): Promise<void> {
+    await this.#options.producers.settled()
+    await this.#options.index.load()
+  }
+
+  /**
+   * The aborted transactions that overlap the offsets from `from` up to, but excluding, `to`, in the order of their markers. Complete if
+   * `to` is at most the last stable offset. It may include transactions whose batches compaction has removed. Fails with StoreError while
+   * the state is loading or if `from` is below the log start offset, and with ObjectStoreError.
+   */
+  abortedIn(from: Offset, to: Offset): readonly AbortedRange[] | Promise<readonly AbortedRange[]> {
+    const { log, older, index } = this.#options
+    if (from >= to || this.#hasNoTransactionsFrom(from)) return NONE
+    if (from < log.logStart) {
+      throw new StoreError('offset-out-of-range', `${from} is below the start of ${log.id}`)
+    }
+    const border = asOffset(log.localStart)
+    if (from >= border || older === undefined) return index.search(from, to)
+    if (to <= border) return older.abortedIn(from, to)
+    return this.#acrossBorder(older, { from, border, to })
+  }
+
+  /** The aborted transactions that have a batch in what was read at `from`, by first offset. Fails as `abortedIn` does. */
+  abortedOf(
+    from: Offset,
+    { chunks, next }: StoredBytes,
+  ): readonly AbortedRange[] | Promise<readonly AbortedRange[]> {
+    if (this.#hasNoTransactionsFrom(from) || !chunks.some(hasTransactionalBatch)) return NONE
+    if ((this.lastStableOffset ?? -1) < next) {
+      void this.load()
+      const { id } = this.#options.log
+      throw new StoreError('not-local', `${id} does not know its transactions below offset ${next}`)
+    }
+    const aborted = this.abortedIn(from, next)
+    if (aborted instanceof Promise) return aborted.then((all) => abortedAmong(all, chunks))
+    return abortedAmong(aborted, chunks)
+  }
+
+  /** A replica that lost its snapshots has replayed only its local batches, so its state says nothing about tiered ones. */
+  #hasNoTransactionsFrom(from: Offset): boolean {
+    const { log, older } = this.#options
+    return this.#hasNoTransactions && (older === undefined || from >= log.localStart)
+  }
+
+  get #hasNoTransactions(): boolean {
+    const { producers, formatLevel } = this.#options
+    return producers.inStep ? producers.state.ledger.isUnused : formatLevel() < Level.TRANSACTIONS
+  }
+
+  /** A transaction that spans the border is in both lists, and only the bucket is sure to know where it begins. */
+  async #acrossBorder(
+    older: OlderRecords,
+    { from, border, to }: Record<'from' | 'border' | 'to', Offset>,
+  ): Promise<readonly AbortedRange[]> {
+    const local = await this.abortedIn(border, to)
+    const tiered = await older.abortedIn(from, border)
+    const byMarker = new Map([...local, ...tiered].map((range) => [range.lastOffset, range]))
+    return [...byMarker.values()].toSorted((a, b) => a.lastOffset - b.lastOffset)
+  }
+}

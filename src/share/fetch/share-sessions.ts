@@ -1,0 +1,225 @@
+// Share sessions (KIP-932): the partitions that a member fetches from this node, and the share partitions in which it may hold locks.
+// A session ends when its client closes it or its connection is lost, and its records are released then.
+
+import type { BoundLog } from '../../env/bound-log.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { ShareSessionEpoch } from '../../protocol/messages/share-acknowledge.ts'
+import type { ShareTopicPartition } from '../../protocol/share-state-port.ts'
+import type { SharePartition } from '../delivery/share-partition.ts'
+import type { ShareCluster, ShareOutcome } from '../ports.ts'
+
+const EPOCH_MAX = 2 ** 31 - 1
+/**
+ * Per session. They can't be dropped, because this node's metadata may be behind the client's, and a client names a partition only
+ * once. With the default limits, those of all sessions together stay below `chronik.share.session.partitions.max`.
+ */
+const UNKNOWN_PARTITIONS_MAX = 100
+
+/** A session's use of a share partition. */
+export interface ShareAttachment {
+  readonly partition: SharePartition
+  /** A share partition that was in memory already may predate a reset of the group's offsets. */
+  verification: 'needed' | 'running' | 'done'
+}
+
+export function topicPartitionKey({ topicId, partition }: ShareTopicPartition): string {
+  return `${topicId}${partition}`
+}
+
+export class ShareSession {
+  readonly groupId: string
+  readonly memberId: string
+  /** What it fetches, by `topicPartitionKey`. A partition that was served goes to the end. */
+  readonly partitions = new Map<string, ShareTopicPartition>()
+  readonly #attachments = new Map<string, ShareAttachment>()
+  /** The keys of attachments that it no longer fetches from. They stay while the member has records to acknowledge. */
+  readonly #forgotten = new Set<string>()
+  /** Of the next request. */
+  epoch = 1
+  /** Ends the fetch in progress, which then acquires nothing. */
+  interrupt: (() => void) | undefined
+  forgetConnection: (() => void) | undefined
+
+  constructor(groupId: string, memberId: string) {
+    this.groupId = groupId
+    this.memberId = memberId
+  }
+
+  /** Undefined also where the share partition has closed since. */
+  attachment(key: string): ShareAttachment | undefined {
+    const attachment = this.#attachments.get(key)
+    if (attachment === undefined || attachment.partition.isOpen) return attachment
+    this.#attachments.delete(key)
+    return undefined
+  }
+
+  attach(key: string, partition: SharePartition): ShareAttachment {
+    const attachment: ShareAttachment = {
+      partition,
+      verification: partition.isLoaded ? 'needed' : 'done',
+    }
+    partition.attach()
+    this.#attachments.set(key, attachment)
+    return attachment
+  }
+
+  /** Forgotten partitions do not count against the limit of sessions' partitions, so they must not stay in memory without locks. */
+  forget(partitions: readonly ShareTopicPartition[]): void {
+    for (const key of partitions.map(topicPartitionKey)) {
+      if (this.partitions.delete(key)) this.#forgotten.add(key)
+    }
+    for (const key of this.#forgotten) {
+      const partition = this.partitions.has(key) ? undefined : this.#attachments.get(key)?.partition
+      if (partition?.hasLocksOf(this.memberId) === true) continue
+      this.#forgotten.delete(key)
+      if (partition === undefined) continue
+      this.#attachments.delete(key)
+      void partition.detach(this.memberId)
+    }
+  }
+
+  /** The member opens its session again. As in Kafka, it keeps its locks. */
+  restart(): void {
+    this.epoch = 1
+    this.partitions.clear()
+    for (const [key, attachment] of this.#attachments) {
+      attachment.verification = 'needed'
+      this.#forgotten.add(key)
+    }
+  }
+
+  async detachAll(): Promise<void> {
+    const attachments = [...this.#attachments.values()]
+    this.#attachments.clear()
+    await Promise.all(attachments.map(({ partition }) => partition.detach(this.memberId)))
+  }
+}
+
+export interface SessionRequest {
+  readonly groupId: string
+  readonly memberId: string
+  readonly epoch: number
+  readonly added: readonly ShareTopicPartition[]
+  readonly forgotten: readonly ShareTopicPartition[]
+  readonly onConnectionClosed: (callback: () => void) => () => void
+}
+
+export class ShareSessions {
+  readonly #cluster: Pick<ShareCluster, 'brokerConfigs' | 'topicById'>
+  readonly #bounds: BoundLog
+  readonly #all = new Map<string, ShareSession>()
+  #partitionCount = 0
+
+  constructor(cluster: Pick<ShareCluster, 'brokerConfigs' | 'topicById'>, bounds: BoundLog) {
+    this.#cluster = cluster
+    this.#bounds = bounds
+  }
+
+  get size(): number {
+    return this.#all.size
+  }
+
+  /** Checks the request's epoch, and opens or updates the session. A refused request changes nothing. */
+  begin(request: SessionRequest): ShareSession | ShareOutcome {
+    const known = this.#all.get(sessionKey(request))
+    const isOpening = request.epoch === ShareSessionEpoch.OPEN
+    const refusal = isOpening
+      ? this.#refusalToOpen(known, request)
+      : this.#refusalToContinue(known, request)
+    if (refusal !== undefined) return refusal
+    const session = known ?? new ShareSession(request.groupId, request.memberId)
+    session.interrupt?.()
+    if (request.epoch === ShareSessionEpoch.CLOSE) return session
+    this.#partitionCount -= session.partitions.size
+    if (isOpening) {
+      session.restart()
+      session.forgetConnection?.()
+      session.forgetConnection = request.onConnectionClosed(() => {
+        session.forgetConnection = undefined
+        void this.close(session)
+      })
+      this.#all.set(sessionKey(request), session)
+    } else {
+      session.epoch = session.epoch === EPOCH_MAX ? 1 : session.epoch + 1
+    }
+    for (const added of request.added) session.partitions.set(topicPartitionKey(added), added)
+    session.forget(request.forgotten)
+    this.#partitionCount += session.partitions.size
+    return session
+  }
+
+  /** Releases its records. Resolves when that is durable, or has failed. */
+  close(session: ShareSession): Promise<void> {
+    this.#all.delete(sessionKey(session))
+    this.#partitionCount -= session.partitions.size
+    session.interrupt?.()
+    session.forgetConnection?.()
+    return session.detachAll()
+  }
+
+  #refusalToOpen(
+    known: ShareSession | undefined,
+    { added }: SessionRequest,
+  ): ShareOutcome | undefined {
+    const sessions = this.#all.size + (known === undefined ? 1 : 0)
+    const partitions = this.#partitionCount - (known?.partitions.size ?? 0) + added.length
+    return (
+      this.#refusalOfUnknown(added, []) ??
+      this.#refusalAbove('group.share.max.share.sessions', sessions) ??
+      this.#refusalAbove('chronik.share.session.partitions.max', partitions)
+    )
+  }
+
+  #refusalToContinue(
+    known: ShareSession | undefined,
+    { epoch, added, forgotten }: SessionRequest,
+  ): ShareOutcome | undefined {
+    if (known === undefined)
+      return { errorCode: ErrorCode.SHARE_SESSION_NOT_FOUND, errorMessage: null }
+    if (epoch === ShareSessionEpoch.CLOSE) return undefined
+    if (epoch !== known.epoch) {
+      const errorMessage = `The share session expects epoch ${known.epoch}, not ${epoch}.`
+      return { errorCode: ErrorCode.INVALID_SHARE_SESSION_EPOCH, errorMessage }
+    }
+    const fresh = added.filter((partition) => !known.partitions.has(topicPartitionKey(partition)))
+    if (fresh.length === 0) return undefined
+    const kept = new Map(known.partitions)
+    for (const partition of forgotten) kept.delete(topicPartitionKey(partition))
+    return (
+      this.#refusalOfUnknown(fresh, kept.values()) ??
+      this.#refusalAbove(
+        'chronik.share.session.partitions.max',
+        this.#partitionCount + fresh.length,
+      )
+    )
+  }
+
+  /** Only a request that adds an unknown partition is refused, so the deletion of a topic ends no session. */
+  #refusalOfUnknown(
+    added: readonly ShareTopicPartition[],
+    kept: Iterable<ShareTopicPartition>,
+  ): ShareOutcome | undefined {
+    const isUnknown = ({ topicId, partition }: ShareTopicPartition): boolean =>
+      partition < 0 || partition >= (this.#cluster.topicById(topicId)?.partitionCount ?? 0)
+    const count = added.filter(isUnknown).length
+    if (count === 0 || count + [...kept].filter(isUnknown).length <= UNKNOWN_PARTITIONS_MAX)
+      return undefined
+    const errorMessage = `A share session may have at most ${UNKNOWN_PARTITIONS_MAX} partitions that do not exist. Refresh the metadata.`
+    return { errorCode: ErrorCode.SHARE_SESSION_LIMIT_REACHED, errorMessage }
+  }
+
+  #refusalAbove(
+    setting: 'group.share.max.share.sessions' | 'chronik.share.session.partitions.max',
+    count: number,
+  ): ShareOutcome | undefined {
+    const max = this.#cluster.brokerConfigs()[setting]
+    if (count <= max) return undefined
+    this.#bounds.refused('a share session', setting, max)
+    const errorMessage = `This node has reached its limit of ${max} (${setting}).`
+    return { errorCode: ErrorCode.SHARE_SESSION_LIMIT_REACHED, errorMessage }
+  }
+}
+
+function sessionKey({ groupId, memberId }: Pick<SessionRequest, 'groupId' | 'memberId'>): string {
+  return `${memberId.length}:${memberId}${groupId}`
+}

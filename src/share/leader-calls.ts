@@ -1,0 +1,200 @@
+// What a node asks the leader of a partition on behalf of share groups (`CallMethod.SHARE_PARTITION`): to append dead letters, to
+// resume those that a group owes, and for the figures that only the leader has. A request to this node itself takes no RPC.
+
+import type { NodeId } from '../base/brand.ts'
+import { CallError } from '../cluster/calls.ts'
+import { CallMethod } from '../cluster/methods.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import { decodeVersioned, encodeVersioned, type ValueOf, versioned } from '../protocol/message.ts'
+import {
+  array,
+  bytes,
+  field,
+  int16,
+  int32,
+  int64,
+  nullable,
+  string,
+  struct,
+  uuid,
+} from '../protocol/schema.ts'
+import type { ShareTopicPartition } from '../protocol/share-state-port.ts'
+import type { ShareCluster, ShareOutcome, SharePartitionId, ShareSource } from './ports.ts'
+
+const CALL_TIMEOUT_MS = 15_000
+const RESUMES_PER_CALL_MAX = 1000
+
+export const leaderCallRequest = versioned({
+  name: 'SharePartitionRequest',
+  versions: [0, 0],
+  flexibleSince: 0,
+  fields: [
+    field(
+      'appends',
+      array(struct([field('topicId', uuid), field('partition', int32), field('batch', bytes)])),
+    ),
+    field(
+      'describes',
+      array(
+        struct([
+          field('groupId', string),
+          field('topicId', uuid),
+          field('partition', int32),
+          field('startOffset', int64),
+        ]),
+      ),
+    ),
+    field(
+      'resumes',
+      array(struct([field('groupId', string), field('topicId', uuid), field('partition', int32)])),
+    ),
+  ],
+})
+
+export const leaderCallResponse = versioned({
+  name: 'SharePartitionResponse',
+  versions: [0, 0],
+  flexibleSince: 0,
+  fields: [
+    field(
+      'appended',
+      array(struct([field('errorCode', int16), field('errorMessage', nullable(string))])),
+    ),
+    field(
+      'described',
+      array(
+        struct([
+          field('logStartOffset', int64),
+          field('endOffset', int64),
+          field('skipped', int64),
+          field('inFlight', int64),
+          field('deadLetterError', nullable(string)),
+        ]),
+      ),
+    ),
+  ],
+})
+
+type CallRequest = ValueOf<typeof leaderCallRequest>
+type Described = CallRequest['describes'][number]
+type CallResponse = ValueOf<typeof leaderCallResponse>
+export type LeaderFigures = CallResponse['described'][number]
+
+/** The share partitions of this node. */
+interface LedSharePartitions {
+  /** What is in memory of it. */
+  get(
+    id: SharePartitionId,
+  ): { readonly acquiredCount: number; readonly deadLetterError: string | null } | undefined
+  resumeDeadLetters(id: SharePartitionId, source: ShareSource): void
+}
+
+const NO_REQUEST: CallRequest = { appends: [], describes: [], resumes: [] }
+const UNKNOWN: LeaderFigures = {
+  logStartOffset: -1,
+  endOffset: -1,
+  skipped: 0,
+  inFlight: -1,
+  deadLetterError: null,
+}
+const NO_LEADER: ShareOutcome = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null }
+
+export class ShareLeaderCalls {
+  readonly #cluster: ShareCluster
+  readonly #partitions: () => LedSharePartitions
+
+  constructor(cluster: ShareCluster, partitions: () => LedSharePartitions) {
+    this.#cluster = cluster
+    this.#partitions = partitions
+    cluster.calls?.handle(CallMethod.SHARE_PARTITION, async (_from, body) =>
+      encodeVersioned(
+        leaderCallResponse,
+        0,
+        await this.#serve(decodeVersioned(leaderCallRequest, body).value),
+      ),
+    )
+  }
+
+  /** Resolves with 0 once the batch is committed. After an error it may be in the log all the same. */
+  async append(to: ShareTopicPartition, batch: Uint8Array): Promise<ShareOutcome> {
+    const response = await this.#call(this.#cluster.leaderOf(to), {
+      ...NO_REQUEST,
+      appends: [{ ...to, batch }],
+    })
+    return (response?.appended[0] as ShareOutcome | undefined) ?? NO_LEADER
+  }
+
+  /** In the order given; -1 where no leader responds. */
+  async describe(ids: readonly Described[]): Promise<LeaderFigures[]> {
+    const figures = ids.map(() => UNKNOWN)
+    const byLeader = Map.groupBy(ids.keys(), (i) => this.#cluster.leaderOf(ids[i]!))
+    const asked = Array.from(byLeader, async ([leader, positions]) => {
+      const response = await this.#call(leader, {
+        ...NO_REQUEST,
+        describes: positions.map((i) => ids[i]!),
+      })
+      response?.described.forEach((one, i) => (figures[positions[i]!] = one))
+    })
+    await Promise.all(asked)
+    return figures
+  }
+
+  /** Has the leaders write the dead letters that these owe. Nothing is confirmed: the share coordinator asks again. */
+  resumeDeadLetters(ids: readonly SharePartitionId[]): void {
+    for (const [leader, led] of Map.groupBy(ids, (id) => this.#cluster.leaderOf(id))) {
+      for (let i = 0; i < led.length; i += RESUMES_PER_CALL_MAX) {
+        void this.#call(leader, { ...NO_REQUEST, resumes: led.slice(i, i + RESUMES_PER_CALL_MAX) })
+      }
+    }
+  }
+
+  async #call(node: NodeId | undefined, request: CallRequest): Promise<CallResponse | undefined> {
+    const { calls, nodeId } = this.#cluster
+    if (node === undefined) return undefined
+    if (node === nodeId || calls === undefined) return this.#serve(request)
+    try {
+      const body = encodeVersioned(leaderCallRequest, 0, request)
+      return decodeVersioned(
+        leaderCallResponse,
+        await calls.call(node, CallMethod.SHARE_PARTITION, body, CALL_TIMEOUT_MS),
+      ).value
+    } catch (error) {
+      if (error instanceof CallError) return undefined
+      throw error
+    }
+  }
+
+  async #serve({ appends, describes, resumes }: CallRequest): Promise<CallResponse> {
+    for (const id of resumes) {
+      const source = this.#cluster.source(id)
+      if (source !== undefined) this.#partitions().resumeDeadLetters(id, source)
+    }
+    // The log takes the bytes over, so they must not be part of a frame.
+    const appended = appends.map(
+      async (to) => this.#cluster.source(to)?.append(new Uint8Array(to.batch)) ?? NO_LEADER,
+    )
+    const described = describes.map((id) => this.#describe(id))
+    return { appended: await Promise.all(appended), described: await Promise.all(described) }
+  }
+
+  async #describe({ startOffset, ...id }: Described): Promise<LeaderFigures> {
+    const source = this.#cluster.source(id)
+    if (source === undefined || (await source.confirmLeadership()) !== ErrorCode.NONE)
+      return UNKNOWN
+    const isolation = this.#cluster.groupConfigs(id.groupId)['share.isolation.level']
+    const from = Math.max(startOffset, source.logStartOffset)
+    // Deleted offsets are skipped too.
+    const skipped =
+      startOffset < 0
+        ? 0
+        : from - startOffset + (await source.countSkipped(from, isolation === 'read_committed'))
+    const loaded = this.#partitions().get(id)
+    return {
+      skipped,
+      logStartOffset: source.logStartOffset,
+      endOffset: source.endOffset(false),
+      inFlight: loaded?.acquiredCount ?? 0,
+      deadLetterError: loaded?.deadLetterError ?? null,
+    }
+  }
+}

@@ -1,0 +1,34 @@
+// The aborted transactions that overlap one tiered segment, in the format of Kafka's `.txnindex`. Kafka files a transaction under the
+// segment that holds its marker. Here it is listed with every segment that it overlaps, because the marker may be local, on a replica
+// that never saw the records.
+
+import { asOffset, type Offset } from '../base/brand.ts'
+import type { AbortedRange } from '../replicated/older-records.ts'
+import {
+  putTxnIndexEntry,
+  searchTxnIndex,
+  TXNINDEX_ENTRY_BYTES,
+} from '../storage/txnindex-format.ts'
+
+/** An entry's stable offset is computed from this list alone: no later entry begins below it. */
+export function encodeAbortedIndex(aborted: readonly AbortedRange[]): Uint8Array {
+  const sorted = aborted.toSorted((a, b) => a.lastOffset - b.lastOffset)
+  const bytes = new Uint8Array(sorted.length * TXNINDEX_ENTRY_BYTES)
+  let laterFirst = Infinity
+  for (let i = sorted.length - 1; i >= 0; i--) {
+    const range = sorted[i]!
+    const lastStableOffset = asOffset(Math.min(laterFirst, range.lastOffset + 1))
+    putTxnIndexEntry(bytes, i * TXNINDEX_ENTRY_BYTES, { ...range, lastStableOffset })
+    laterFirst = Math.min(laterFirst, range.firstOffset)
+  }
+  return bytes
+}
+
+/** The entries that overlap the offsets from `from` up to, but excluding, `to`, in the order of their markers. */
+export function abortedBetween(index: Uint8Array, from: Offset, to: Offset): AbortedRange[] {
+  return searchTxnIndex(index, from, to).map(({ producerId, firstOffset, lastOffset }) => ({
+    producerId,
+    firstOffset,
+    lastOffset,
+  }))
+}

@@ -1,0 +1,57 @@
+// What the coordinator knows of one transactional id. Values are immutable; `transitions.ts` derives each from the one before.
+//
+//   Empty ─────────┐ add partitions          EndTxn, timeout or fencing              all markers committed
+//   CompleteCommit ├───────────────▶ Ongoing ──────────────────────────▶ PrepareCommit ─────────────────────▶ CompleteCommit
+//   CompleteAbort ─┘                                                     PrepareAbort  ─────────────────────▶ CompleteAbort
+//
+// The three states on the left also lead to Empty (InitProducerId), to PrepareAbort (a version 2 abort of an empty transaction), and
+// to a tombstone (expiry).
+
+import type { PartitionSet } from './partition-set.ts'
+
+/** The index is the state's number in the log. Kafka never writes its two further states, Dead and PrepareEpochFence. */
+export const STORED_TRANSACTION_STATES = [
+  'Empty',
+  'Ongoing',
+  'PrepareCommit',
+  'PrepareAbort',
+  'CompleteCommit',
+  'CompleteAbort',
+] as const
+
+export type StoredTransactionState = (typeof STORED_TRANSACTION_STATES)[number]
+
+export interface ProducerIdAndEpoch {
+  readonly producerId: number
+  readonly producerEpoch: number
+}
+
+export interface TransactionMetadata extends ProducerIdAndEpoch {
+  readonly state: StoredTransactionState
+  /** The producer id before the last rotation, or -1. */
+  readonly previousProducerId: number
+  /** In a Prepare state whose epochs are exhausted, the producer id that takes over on completion; otherwise -1. */
+  readonly nextProducerId: number
+  /** The epoch before the last bump, if its holder may continue with the new one. -1 if the bump fenced it. */
+  readonly lastProducerEpoch: number
+  readonly timeoutMs: number
+  readonly partitions: PartitionSet
+  /** Of the topics that `partitions` named when they joined. A name may have several, and an internal topic needs none. */
+  readonly topicIds: readonly string[]
+  /** When the latest transaction began, or -1. */
+  readonly startMs: number
+  readonly updatedMs: number
+  /** In a Prepare state, 2 means that the epoch was raised for the markers. Kafka writes 0 for version 1. */
+  readonly clientVersion: 0 | 2
+}
+
+export const NO_TOPIC_IDS: readonly string[] = []
+
+export function isPrepared({ state }: TransactionMetadata): boolean {
+  return state === 'PrepareCommit' || state === 'PrepareAbort'
+}
+
+/** Whether partitions may hold batches of the transaction that have no marker yet. */
+export function isUnfinished(metadata: TransactionMetadata): boolean {
+  return metadata.state === 'Ongoing' || isPrepared(metadata)
+}
