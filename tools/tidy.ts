@@ -408,7 +408,7 @@ const licences: Rule = {
           !license
             .replace(/[()]/g, '')
             .split(' OR ')
-            .some((one) => licencesAllowed.includes(one)),
+            .some((choice) => choice.split(' AND ').every((one) => licencesAllowed.includes(one))),
       )
       .map(([path, { license = 'none' }]) => ({
         rule: 'licences',

@@ -42,9 +42,13 @@ export const Level = {
   GROUP_CONFIGS: 9,
   /** `__consumer_offsets` holds share groups (KIP-932); `__share_group_state` exists. */
   SHARE_GROUPS: 10,
+  /** The schema registry's internal topic exists; topics may have the configs that validate schema ids. */
+  SCHEMA_REGISTRY: 11,
+  /** Epoch starts carry voters; replicas have floors and tombstones; the metadata holds members and reassignments; nodes join. */
+  MEMBERSHIP: 12,
 } as const
 
-export const KNOWN_LEVELS: LevelRange = { min: Level.FIRST, max: Level.SHARE_GROUPS }
+export const KNOWN_LEVELS: LevelRange = { min: Level.FIRST, max: Level.MEMBERSHIP }
 
 /** As Kafka's clients and tools see it, among the cluster's features. */
 export const LEVEL_FEATURE = 'chronik.version'
