@@ -1,0 +1,99 @@
+// The vocabulary of this module: a schema with its references, compatibility levels, and the results of parsing and checking.
+
+export const SCHEMA_TYPES = ['AVRO', 'PROTOBUF', 'JSON'] as const
+export type SchemaType = (typeof SCHEMA_TYPES)[number]
+
+export const COMPATIBILITY_LEVELS = [
+  'NONE',
+  'BACKWARD',
+  'BACKWARD_TRANSITIVE',
+  'FORWARD',
+  'FORWARD_TRANSITIVE',
+  'FULL',
+  'FULL_TRANSITIVE',
+] as const
+export type CompatibilityLevel = (typeof COMPATIBILITY_LEVELS)[number]
+
+/** A referenced schema. `name` is the reference's name: an Avro full name, a Protobuf import path, or a JSON Schema `$ref` URI. */
+export interface ReferencedSchema {
+  readonly name: string
+  readonly text: string
+}
+
+export interface SchemaSource {
+  readonly type: SchemaType
+  /** For Protobuf, either `.proto` text or a base64 FileDescriptorProto. */
+  readonly text: string
+  /** All direct and indirect references, each name once, a schema after those that it references. */
+  readonly references: readonly ReferencedSchema[]
+}
+
+export interface CanonicalSchema {
+  /** The text to store and compare. Whitespace and Protobuf comments do not affect it; for Protobuf it is always `.proto` text. */
+  readonly text: string
+  /** The text to store and compare under `normalize=true`. */
+  readonly normalized: string
+}
+
+export interface CompatibilityCheck {
+  readonly schema: SchemaSource
+  /** Oldest first. Unless the level is transitive, only the last one is compared, and the caller may omit the others. */
+  readonly earlier: readonly { readonly version: number; readonly schema: SchemaSource }[]
+  readonly level: CompatibilityLevel
+  /** Confluent's `compatibilityPolicy`. LENIENT lets a JSON Schema add and remove optional properties of an open object. */
+  readonly policy?: 'STRICT' | 'LENIENT'
+}
+
+/** One reason why a reader's schema cannot read what a writer's schema wrote. */
+export interface SchemaDifference {
+  /** A stable code, such as READER_FIELD_MISSING_DEFAULT_VALUE. */
+  readonly rule: string
+  /** The field concerned, such as `Order.customer.email` or `#/properties/email`. */
+  readonly path: string
+  readonly description: string
+}
+
+export interface Incompatibility extends SchemaDifference {
+  /** The earlier version that the schema conflicts with. */
+  readonly version: number
+  /** BACKWARD: the new schema cannot read that version's data. FORWARD: that version cannot read the new schema's data. */
+  readonly direction: 'BACKWARD' | 'FORWARD'
+  /** All of the above in one line, for the user. */
+  readonly message: string
+}
+
+export interface SchemaProblem {
+  /**
+   * `invalid`: the schema is malformed or exceeds a limit of size, depth or references. `exhausted`: the work exceeded its limit of
+   * time or memory. `busy`: the queue is full or the node is stopping; the caller may retry.
+   */
+  readonly kind: 'invalid' | 'exhausted' | 'busy'
+  /** Complete, including the line and column where they are known. */
+  readonly message: string
+  /** From 1. */
+  readonly line?: number
+  readonly column?: number
+}
+
+export type SchemaResult<T> =
+  | { readonly ok: true; readonly value: T }
+  | { readonly ok: false; readonly problem: SchemaProblem }
+
+export interface SchemaParseOptions {
+  /** Accepts Avro defaults that do not match their field's type, as other registries do; for imports and look-ups. Default: false. */
+  readonly lenient?: boolean
+}
+
+/** Parses and compares schemas off the event loop. A promise rejects only on a bug. */
+export interface SchemaFormats {
+  parse(schema: SchemaSource, options?: SchemaParseOptions): Promise<SchemaResult<CanonicalSchema>>
+  /** An empty list means compatible. The list stops at the newest version that conflicts. */
+  check(check: CompatibilityCheck): Promise<SchemaResult<readonly Incompatibility[]>>
+  /**
+   * The schema in one of the REST API's `format`s: `serialized` (Protobuf, a base64 FileDescriptorProto named `fileName`, or
+   * "default") or `resolved` (Avro, with references inlined). Any other combination returns the text unchanged.
+   */
+  render(schema: SchemaSource, format: string, fileName?: string): Promise<SchemaResult<string>>
+  /** Ends the worker thread. Pending and later calls return `busy`. */
+  close(): Promise<void>
+}
