@@ -58,7 +58,7 @@ export function banner(facts: BannerFacts): string {
   return [...head, '', ...pasteLines(hostPort(bootstrap))].join('\n')
 }
 
-function raftText({ raft, peers }: ClusterOptions): string {
+function raftText({ raft, peers = [] }: ClusterOptions): string {
   const ids = peers.map(({ nodeId }) => nodeId).toSorted((a, b) => a - b)
   return `${hostPort(raft)} (${ids.length === 1 ? 'the only node' : `of the nodes ${ids.join(', ')}`})`
 }

@@ -7,6 +7,7 @@ import type { NodeId } from '../base/brand.ts'
 import { voterOf } from '../base/directory-id.ts'
 import type { LevelRange } from '../base/format-level.ts'
 import { VERSION } from '../base/version.ts'
+import type { Voter } from '../base/voter.ts'
 import type { Env } from '../env/env.ts'
 import type { Connection } from '../env/network.ts'
 import { ProtocolError } from '../protocol/errors.ts'
@@ -82,12 +83,13 @@ export class ClusterNode {
   readonly nodeId: NodeId
   readonly bootId: string
   readonly store: ClusterNodeOptions['store']
-  /** The others. */
-  readonly peers: readonly NodeId[]
   readonly calls: Calls
   readonly stopOrder: StopOrder
   readonly #levels: PeerLevels
   readonly #upSinceMs = new Map<NodeId, number>()
+  readonly #memberListeners = new Set<() => void>()
+  #peers: readonly NodeId[]
+  #members: readonly Voter[] = []
   #fitness: Fitness | undefined
   #transport: Transport | undefined
   #liveness: Liveness | undefined
@@ -98,7 +100,7 @@ export class ClusterNode {
   constructor({ env, nodeId, store, peers, levels }: ClusterNodeOptions) {
     this.nodeId = nodeId
     this.store = store
-    this.peers = peers
+    this.#peers = peers
     this.bootId = Buffer.from(env.random.bytes(16)).toString('base64url')
     this.calls = new Calls({
       timers: env.timers,
@@ -107,7 +109,7 @@ export class ClusterNode {
     const own = { levels, version: VERSION, knownForMs: () => store.levelAge.ms }
     this.#levels = new PeerLevels({ ...env, calls: this.calls, own })
     this.stopOrder = new StopOrder({
-      ...{ nodeId, peers, calls: this.calls },
+      ...{ nodeId, peers: () => this.#peers, calls: this.calls },
       isUp: (peer) => this.isUp(peer),
       bootIdOf: (peer) => this.bootIdOf(peer),
       lastCallOf: (peer) => this.#levels.of(peer)?.lastCall,
@@ -197,6 +199,32 @@ export class ClusterNode {
   }
 
   // ── The other nodes ─────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** The other nodes. The list is replaced when a node joins or is removed, so do not keep it. */
+  get peers(): readonly NodeId[] {
+    return this.#peers
+  }
+
+  /** All nodes with their directory ids, this one included. Empty until the cluster is formed, and on a node without a Raft port. */
+  get members(): readonly Voter[] {
+    return this.#members
+  }
+
+  /** A node that is no longer listed goes down before the listeners are called; frames to it are refused from then on. */
+  setMembers(members: readonly (Voter & PeerAddress)[]): void {
+    const others = members.filter(({ nodeId }) => nodeId !== this.nodeId)
+    this.#members = members.map(({ nodeId, directoryId }) => ({ nodeId, directoryId }))
+    this.#peers = others.map(({ nodeId }) => nodeId)
+    this.#liveness?.setPeers(this.#peers)
+    this.#transport?.setPeers(others)
+    for (const listener of [...this.#memberListeners]) listener()
+  }
+
+  /** Calls the listener after `peers` and `members` have changed. Returns the function that removes it. */
+  onMembersChanged(listener: () => void): () => void {
+    this.#memberListeners.add(listener)
+    return () => void this.#memberListeners.delete(listener)
+  }
 
   /** Who lives, and what the nodes claim to lead; undefined on a node by itself, and before it has joined the others. */
   get liveness(): Liveness | undefined {

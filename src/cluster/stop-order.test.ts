@@ -29,7 +29,7 @@ class Nodes {
     this.boots.set(id, (this.boots.get(id) ?? 0) + 1)
     const order = new StopOrder({
       nodeId: id,
-      peers: this.ids.filter((peer) => peer !== id),
+      peers: () => this.ids.filter((peer) => peer !== id),
       calls: {
         handle: (_, handler) => void this.#handlers.set(id, handler),
         call: (to, _, body) =>
@@ -193,7 +193,7 @@ test('what nodes tell each other keeps its bytes', async () => {
   let handler: CallHandler | undefined
   const order = new StopOrder({
     nodeId: one,
-    peers: [two],
+    peers: () => [two],
     calls: {
       handle: (_, handle) => void (handler = handle),
       call: (_, _method, body) => {

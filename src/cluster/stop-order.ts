@@ -36,7 +36,7 @@ interface Said extends Stopping {
 
 export interface StopOrderOptions {
   readonly nodeId: NodeId
-  readonly peers: readonly NodeId[]
+  readonly peers: () => readonly NodeId[]
   readonly calls: Pick<Calls, 'handle' | 'call'>
   readonly isUp: (peer: NodeId) => boolean
   /** Of the process that is connected. */
@@ -82,7 +82,11 @@ export class StopOrder {
         if (!(error instanceof CallError)) throw error
       }
     }
-    await Promise.all(peers.filter((peer) => isUp(peer) && this.#knows(peer) === true).map(ask))
+    await Promise.all(
+      peers()
+        .filter((peer) => isUp(peer) && this.#knows(peer) === true)
+        .map(ask),
+    )
   }
 
   /** Whether the peer's process, which may have gone since, was told to stop. */
@@ -122,7 +126,7 @@ export class StopOrder {
 
   #encoded(): Uint8Array {
     const { peers, isUp } = this.#options
-    return encodeVersioned(stopMessage, 0, { ...this.#own, reaches: peers.filter(isUp) })
+    return encodeVersioned(stopMessage, 0, { ...this.#own, reaches: peers().filter(isUp) })
   }
 
   #heard(from: NodeId, body: Uint8Array): void {

@@ -28,6 +28,7 @@ export const COMMAND_LEVELS: Readonly<Record<CommandName, number>> = {
   alterConfigs: Level.FIRST,
   incrementalAlterConfigs: Level.FIRST,
   allocateProducerIds: Level.FIRST,
+  changeMember: Level.MEMBERSHIP,
   registerBroker: Level.FIRST,
   setDraining: Level.FIRST,
   catchUp: Level.FIRST,

@@ -144,6 +144,10 @@ export class ClusterController implements MetadataView {
     return this.#run('allocateProducerIds', args)
   }
 
+  changeMember(...args: Args<'changeMember'>): Promise<Result<'changeMember'>> {
+    return this.#run('changeMember', args)
+  }
+
   registerBroker(...args: Args<'registerBroker'>): Promise<Result<'registerBroker'>> {
     return this.#run('registerBroker', args)
   }

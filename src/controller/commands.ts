@@ -10,6 +10,7 @@ import type { DelegationToken } from '../security/delegation-token.ts'
 import type { Principal } from '../security/principal.ts'
 import type { QuotaEntity } from '../security/client-quota.ts'
 import type { FeatureUpdate } from './levels.ts'
+import type { MemberChange, MemberResult } from './members/member-commands.ts'
 import type { BrokerImage } from './metadata-image.ts'
 
 export interface CommandResult {
@@ -214,6 +215,8 @@ export interface ControllerCommands {
   /** A rule that is there already is no error. */
   createAccessRules(rules: readonly AccessRule[]): Promise<CommandResult[]>
   deleteAccessRules(filters: readonly AccessRuleFilter[]): Promise<DeleteAccessRulesResult[]>
+  /** Admits a node, marks it as leaving, cancels that, or removes it. */
+  changeMember(change: MemberChange): Promise<MemberResult>
   registerBroker(registration: BrokerImage): Promise<CommandResult>
   /** Changes nothing: once it answers with 0, this node's image holds everything that was committed before the call. */
   catchUp(): Promise<CommandResult>

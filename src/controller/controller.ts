@@ -52,6 +52,11 @@ import type { DecisionContext } from './create-topics.ts'
 import { firstRecords, foundersLevel } from './forming.ts'
 import { type BuildOf, decideUpdateFeatures, type FeatureUpdate } from './levels.ts'
 import { ConfigsInForce } from './configs-in-force.ts'
+import {
+  decideMemberChange,
+  type MemberChange,
+  type MemberResult,
+} from './members/member-commands.ts'
 import { changeBetween, changeOf } from './metadata-change.ts'
 import type { BrokerImage, MetadataChange, MetadataImage, TopicImage } from './metadata-image.ts'
 import {
@@ -80,6 +85,8 @@ export interface ControllerOptions {
    * them have registered must not go without a replica for ever. Absent: only nodes that have registered count.
    */
   readonly members?: readonly Voter[]
+  /** The voters of the metadata log, of both sets during a change; absent: `members`. */
+  readonly metadataVoters?: () => readonly NodeId[]
   /** Whether a node can be reached and is a good place for a new replica; absent: every one is. */
   readonly isUp?: (node: NodeId) => boolean
   /** The levels of formats that this build knows; others in tests. */
@@ -104,6 +111,7 @@ export class Controller implements MetadataView {
   readonly #configs: ConfigsInForce
   readonly #bounds: BoundLog
   readonly #isUp: (node: NodeId) => boolean
+  readonly #metadataVoters: () => readonly NodeId[]
   readonly knownLevels: LevelRange
   readonly #buildOf: BuildOf
   readonly #machine: ReplicatedStateMachine<MetadataState, MetadataRecord>
@@ -121,11 +129,13 @@ export class Controller implements MetadataView {
     staticConfigs,
     clusterId,
     members = [],
+    metadataVoters = () => members.map((member) => member.nodeId),
     isUp = () => true,
     levels = KNOWN_LEVELS,
     buildOf = () => ({ levels, version: VERSION }),
   }: ControllerOptions) {
     this.#isUp = isUp
+    this.#metadataVoters = metadataVoters
     this.knownLevels = levels
     this.#buildOf = buildOf
     this.#nodeId = nodeId
@@ -349,6 +359,13 @@ export class Controller implements MetadataView {
     })
     if (outcome.kind !== 'done') return refusals.allocateProducerIds(notDone(outcome))
     return { ...DONE, first: outcome.response, count: PRODUCER_ID_BLOCK }
+  }
+
+  async changeMember(change: MemberChange): Promise<MemberResult> {
+    const outcome = await this.#machine.submit((state) =>
+      decideMemberChange(state, change, this.#metadataVoters()),
+    )
+    return outcome.kind === 'done' ? outcome.response : { ...notDone(outcome), nodeId: null }
   }
 
   async registerBroker(broker: BrokerImage): Promise<CommandResult> {

@@ -9,8 +9,9 @@ import type { AccessRules } from '../security/access-rules.ts'
 import type { DelegationToken } from '../security/delegation-token.ts'
 import type { QuotaEntity, QuotaValues } from '../security/client-quota.ts'
 import type { ScramCredential, ScramMechanism } from '../security/sasl/scram-credential.ts'
+import type { MembersImage } from './members/member-image.ts'
 
-export interface MetadataImage {
+export interface MetadataImage extends MembersImage {
   /** 22 characters of URL-safe base64, as Kafka writes ids; '' until the first batch is applied. */
   readonly clusterId: string
   /** Everything below it is in this image. */

@@ -5,6 +5,7 @@
 import { assert } from '../base/assert.ts'
 import type { NodeId } from '../base/brand.ts'
 import { KNOWN_LEVELS, type LevelRange } from '../base/format-level.ts'
+import { member, memberRemoved } from './members/member-records.ts'
 import { accessRule } from './records/access-rule.ts'
 import { broker } from './records/broker.ts'
 import { brokerConfig } from './records/broker-config.ts'
@@ -34,6 +35,8 @@ const KINDS = {
   cluster,
   feature,
   broker,
+  member,
+  memberRemoved,
   brokerConfig,
   groupConfig,
   draining,

@@ -31,6 +31,8 @@ export const EMPTY_METADATA: MetadataState = {
   topics: PersistentMap.empty(),
   topicsById: PersistentMap.empty(),
   brokers: PersistentMap.empty(),
+  members: new Map(),
+  removedMembers: new Map(),
   brokerConfigs: PersistentMap.empty(),
   groupConfigs: PersistentMap.empty(),
   features: PersistentMap.empty(),

@@ -32,6 +32,7 @@ export const refusals: Refusals = {
   createAccessRules: (error, rules) => rules.map(() => error),
   deleteAccessRules: (error, filters) => filters.map(() => ({ ...error, rules: [] })),
   allocateProducerIds: (error) => ({ ...error, first: -1, count: 0 }),
+  changeMember: (error) => ({ ...error, nodeId: null }),
   registerBroker: (error) => error,
   setDraining: (error) => error,
   alterUsers: (error, changes) =>

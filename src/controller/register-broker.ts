@@ -6,11 +6,16 @@ import type { MetadataRecord } from './metadata-records.ts'
 import type { MetadataState } from './metadata-state.ts'
 
 export function decideRegistration(
-  { brokers }: MetadataState,
+  { brokers, members, removedMembers }: MetadataState,
   broker: BrokerImage,
 ): { readonly changes: readonly MetadataRecord[]; readonly response: CommandResult } {
+  if (removedMembers.has(broker.nodeId)) {
+    const response = failed('BROKER_ID_NOT_REGISTERED', `Node ${broker.nodeId} has been removed.`)
+    return { changes: [], response }
+  }
   const known = brokers.get(String(broker.nodeId))
-  if (known !== undefined && known.directoryId !== broker.directoryId) {
+  const member = members.get(broker.nodeId)
+  if (member !== undefined && member.directoryId !== broker.directoryId) {
     return {
       changes: [],
       response: failed('DUPLICATE_BROKER_REGISTRATION', otherDirectory(broker)),

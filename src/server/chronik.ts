@@ -1,27 +1,18 @@
 // The composition root: one node put together from its parts, for the command line, for programs that embed it, and for the
 // simulator. Everything it needs of the world comes through `env`.
 
-import { asNodeId, type NodeId } from '../base/brand.ts'
-import { type ConfigTexts, resolveBrokerConfigs } from '../base/config/resolve.ts'
-import { KNOWN_LEVELS, levelProblem, type LevelRange } from '../base/format-level.ts'
+import { asNodeId } from '../base/brand.ts'
+import { resolveBrokerConfigs } from '../base/config/resolve.ts'
+import { KNOWN_LEVELS } from '../base/format-level.ts'
 import { Metrics } from '../base/metrics/registry.ts'
 import { Broker, type BrokerOptions } from '../broker/broker.ts'
-import { ClusterController, type ControllerLink } from '../controller/cluster-controller.ts'
-import { Controller, newUuid } from '../controller/controller.ts'
+import { newUuid } from '../controller/controller.ts'
 import type { MetadataView } from '../controller/metadata-view.ts'
-import { DirectoryLevel } from '../controller/directory-level.ts'
-import { TokenExpiry } from '../controller/token-expiry.ts'
-import { LevelRise } from '../controller/level-rise.ts'
-import { levelOf, METADATA_LOG_DIRECTORY, METADATA_LOG_ID } from '../controller/metadata-image.ts'
 import type { Env } from '../env/env.ts'
 import { GroupCoordinator } from '../groups/group-coordinator.ts'
-import { CallMethod } from '../cluster/methods.ts'
 import { PlaceTaken } from '../cluster/formation.ts'
-import type { MultiRaft } from '../replication/multiraft.ts'
-import { RaftLogHost } from '../replicated/raft-log-host.ts'
 import type { ShareStatePort } from '../protocol/share-state-port.ts'
 import type { LogHost, ReplicatedLog } from '../replicated/replicated-log.ts'
-import type { Store } from '../storage/store.ts'
 import type { TierAdmin } from '../tiering/tier-admin.ts'
 import type { ReadyWhen } from '../admin/health.ts'
 import type { ClusterAdmin, Readiness } from '../admin/cluster-admin.ts'
@@ -31,23 +22,14 @@ import { accessControl } from './access-control.ts'
 import { AdminHttp } from './admin-http.ts'
 import { AuditTrail } from './audit-trail.ts'
 import { Closing } from './closing.ts'
-import { lossAdmin } from '../admin/node-loss-admin.ts'
 import { nodeCertificates } from './encrypted-listeners.ts'
 import { Leaving } from './leaving.ts'
 import type { ListenerCertificates } from './listener-certificates.ts'
 import { clusterEncryption } from './cluster-options.ts'
-import {
-  METADATA_LOG_CONFIG,
-  type NodeReplication,
-  openReplication,
-  waitsForMajority,
-} from './replication.ts'
-import {
-  type LeaderMoves,
-  MOVES_ALONE,
-  NodeClusterAdmin,
-  type PeerFacts,
-} from '../admin/node-cluster-admin.ts'
+import { clusterAdmin } from './open-admin.ts'
+import { type Known, openMetadata } from './open-metadata.ts'
+import { openReplication } from './replication.ts'
+import { MOVES_ALONE } from '../admin/node-cluster-admin.ts'
 import { groupMetadata } from '../broker/group-metadata.ts'
 import { declareClusterMetrics } from '../admin/metrics/cluster-metrics.ts'
 import {
@@ -64,7 +46,6 @@ import {
   checkOptions,
   type ChronikOptions,
   DEFAULT_LISTENERS,
-  OptionsError,
   staticConfigTexts,
 } from './options.ts'
 import { OnceInSync } from './once-in-sync.ts'
@@ -72,7 +53,7 @@ import { openObjectStorage } from './open-object-storage.ts'
 import { makeFirstUser } from './first-user.ts'
 import { ownNetwork } from './own-names.ts'
 import { checkNodeId, openStorage } from './own-storage.ts'
-import { advertise, type NodeListener, register, untilDone } from './registering.ts'
+import { advertise, type NodeListener, register } from './registering.ts'
 
 /** Programs that embed a node name the type of its listeners. */
 export type { NodeListener }
@@ -172,14 +153,6 @@ export class Chronik {
   }
 }
 
-/** What parts that are there before the others will want of them. */
-interface Known {
-  metadata?: MetadataView
-  http?: AdminHttp
-  /** Resolves once the broker's partitions are open. */
-  readonly broker: PromiseWithResolvers<Broker>
-}
-
 async function startParts(options: ChronikOptions, closing: Closing): Promise<Parts> {
   const { nodeId: id = 1, listeners = DEFAULT_LISTENERS, levels = KNOWN_LEVELS } = options
   const nodeId = asNodeId(id)
@@ -276,78 +249,6 @@ async function startParts(options: ChronikOptions, closing: Closing): Promise<Pa
   return { ...parts, ...http.shown, listeners: bound, tiers: cleaner, leaving, closing }
 }
 
-/** The metadata log, and the controller that follows it: at least as far as it was when this node last ran. */
-async function openMetadata(
-  parts: NodeReplication & {
-    readonly env: Env
-    readonly nodeId: NodeId
-    readonly store: Store
-    readonly metrics: Metrics
-    readonly staticConfigs: ConfigTexts
-    readonly levels: LevelRange
-    readonly closing: Closing
-    readonly http: AdminHttp
-  },
-  known: Known,
-) {
-  const { env, nodeId, store, metrics, staticConfigs, levels, closing, http } = parts
-  const { node, voters, clusterId: formed, isCluster } = parts
-  http.waitsForNodes(() => waitsForMajority(node.cluster))
-  const host = new RaftLogHost({ node, host: env.host, metrics })
-  closing.add('logs', () => host.close())
-  const log = await host.open({
-    id: METADATA_LOG_ID,
-    directory: METADATA_LOG_DIRECTORY,
-    config: METADATA_LOG_CONFIG,
-    voters,
-    ...(formed === undefined ? {} : { clusterId: formed }),
-  })
-  const losses = lossAdmin({
-    ...{ ...parts, log: env.log, metadata: () => known.metadata },
-    checkOrphans: () => void known.broker.promise.then((one) => one.transactions.checkOrphans()),
-  })
-  await http.offer(losses)
-  const local = await Controller.open({
-    ...{ log, nodeId, env, staticConfigs, levels },
-    ...(isCluster ? { members: voters } : {}),
-    isUp: (peer) => node.cluster.takesReplicas(peer),
-    buildOf: (peer) => node.cluster.buildOf(peer),
-    ...(formed === undefined ? {} : { clusterId: formed }),
-  })
-  const controller = isCluster
-    ? new ClusterController({ controller: local, nodeId, env, link: controllerLink(node) })
-    : local
-  closing.add('controller', () => local.close())
-  known.metadata = controller
-  // A start begins with a snapshot of the metadata, which may name topics whose deletion this node had carried out: their logs
-  // must not be made anew (law R7).
-  if (isCluster) await untilDone('to catch up with', env, () => controller.catchUp())
-  followLevel({ env, nodeId, node, store, controller, closing })
-  node.setLagMax(controller.brokerConfigs()['replica.lag.time.max.ms'])
-  http.notReady(() => 'it is opening its partitions')
-  return { host, log, losses, controller }
-}
-
-/** Also a cluster that is not as far yet as this build needs it is refused. */
-function followLevel(parts: {
-  readonly env: Env
-  readonly nodeId: NodeId
-  readonly node: MultiRaft
-  readonly store: Store
-  readonly controller: MetadataView
-  readonly closing: Closing
-}): void {
-  const { node, controller, closing } = parts
-  const problem = levelProblem(controller.knownLevels, levelOf(controller.image), 'the cluster')
-  if (problem !== undefined) throw new OptionsError(problem)
-  const directory = new DirectoryLevel(parts)
-  closing.add('level of the directory', () => directory.close())
-  const rise = new LevelRise({ ...parts, buildOf: (peer) => node.cluster.buildOf(peer) })
-  closing.add('level of the cluster', () => rise.close())
-  const expiry = new TokenExpiry(parts)
-  closing.add('expiry of tokens', () => expiry.close())
-}
-
 function openGroups(
   env: Env,
   {
@@ -384,69 +285,6 @@ function newBroker(
       bind: { host, port },
     })),
   })
-}
-
-const CONTROLLER_CALL_MS_MAX = 15_000
-
-function controllerLink(node: MultiRaft): ControllerLink {
-  const { calls } = node.cluster
-  return {
-    isUp: (peer) => node.isUp(peer),
-    buildOf: (peer) => node.cluster.buildOf(peer),
-    call: (to, body) => calls.call(to, CallMethod.CONTROLLER, body, CONTROLLER_CALL_MS_MAX),
-    onCall: (handler) => calls.handle(CallMethod.CONTROLLER, handler),
-  }
-}
-
-function clusterAdmin(parts: {
-  readonly env: Env
-  readonly nodeId: NodeId
-  readonly node: MultiRaft
-  readonly suspects: Suspects
-  readonly controller: MetadataView
-  readonly broker: Broker
-  readonly log: ReplicatedLog
-  readonly moves: LeaderMoves
-}): NodeClusterAdmin {
-  const { env, nodeId, node, suspects, controller, broker, log, moves } = parts
-  return new NodeClusterAdmin({
-    timers: env.timers,
-    nodeId,
-    metadata: controller,
-    cluster: broker.cluster,
-    partitions: broker.partitions,
-    controllerEpoch: () => log.role.epoch,
-    facts: (of) => factsOf(of, { nodeId, node, controller }),
-    moves,
-    suspects: () => suspects.view(),
-    buildOf: (peer) => node.cluster.buildOf(peer),
-  })
-}
-
-function factsOf(
-  of: NodeId,
-  here: {
-    readonly nodeId: NodeId
-    readonly node: MultiRaft
-    readonly controller: MetadataView
-  },
-): PeerFacts {
-  const { nodeId, node, controller } = here
-  const { brokers, draining } = controller.image
-  const isSelf = of === nodeId
-  const registered = brokers.get(String(of))
-  const encrypted = node.cluster.encryptsWith(of)
-  const trouble = node.cluster.troubleWith(of)
-  return {
-    up: isSelf || node.isUp(of),
-    bootId: isSelf ? node.cluster.bootId : (node.cluster.bootIdOf(of) ?? null),
-    version: node.cluster.buildOf(of)?.version ?? null,
-    draining: draining.has(of),
-    ...(encrypted === undefined ? {} : { encrypted }),
-    ...(trouble === undefined ? {} : { trouble }),
-    raft: registered?.raft ?? null,
-    http: registered?.http ?? null,
-  }
 }
 
 /** A node that knows no controller is cut off from the majority: its metadata may be old, and nothing can be changed. */

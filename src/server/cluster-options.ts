@@ -17,8 +17,15 @@ export interface ClusterPeer extends RaftAddress {
 export interface ClusterOptions {
   /** Where this node listens for its peers. */
   readonly raft: RaftAddress
-  /** Every node of the cluster, this one too, under the address where the others reach it. */
-  readonly peers: readonly ClusterPeer[]
+  /** Where the other nodes reach this one. Absent: its entry in `peers`, or else `raft`. */
+  readonly advertisedRaft?: RaftAddress
+  /**
+   * The nodes that found the cluster, this one included, with the addresses where the others reach them. Nodes that join or leave later
+   * do not change this list. Without `peers` and `join`, an empty directory founds a cluster of one node that others can join.
+   */
+  readonly peers?: readonly ClusterPeer[]
+  /** Raft addresses of any members of a running cluster, through which an empty directory joins it. */
+  readonly join?: readonly RaftAddress[]
   /** Shared by all nodes; a peer that does not prove that it knows it is refused. Needed unless all is loopback. */
   readonly secret?: string
   /**
@@ -35,7 +42,7 @@ export const SECRET_LENGTH_MIN = 16
 
 /** What is wrong with the options of a cluster and what to do about it; undefined where nothing is. */
 export function clusterProblem(nodeId: number, cluster: ClusterOptions): string | undefined {
-  return listProblem(cluster.peers) ?? ownProblem(nodeId, cluster) ?? secretProblem(cluster)
+  return listProblem(cluster.peers ?? []) ?? ownProblem(nodeId, cluster) ?? secretProblem(cluster)
 }
 
 function listProblem(peers: readonly ClusterPeer[]): string | undefined {
@@ -77,7 +84,7 @@ function listProblem(peers: readonly ClusterPeer[]): string | undefined {
   return undefined
 }
 
-function ownProblem(nodeId: number, { raft, peers }: ClusterOptions): string | undefined {
+function ownProblem(nodeId: number, { raft, peers = [] }: ClusterOptions): string | undefined {
   const own = peers.find((peer) => peer.nodeId === nodeId)
   if (own === undefined) {
     return (
@@ -97,7 +104,7 @@ function ownProblem(nodeId: number, { raft, peers }: ClusterOptions): string | u
   return undefined
 }
 
-function secretProblem({ raft, peers, secret }: ClusterOptions): string | undefined {
+function secretProblem({ raft, peers = [], secret }: ClusterOptions): string | undefined {
   const open = [raft, ...peers].find(({ host }) => !isLoopback(host))
   if (secret === undefined) {
     if (open === undefined) return undefined
@@ -143,7 +150,10 @@ export function clusterEncryption(
 }
 
 /** What works, but probably is not meant. `isSecured`: the node authenticates or authorizes its clients. */
-export function clusterWarnings({ peers, secret }: ClusterOptions, isSecured = false): string[] {
+export function clusterWarnings(
+  { peers = [], secret }: ClusterOptions,
+  isSecured = false,
+): string[] {
   const count = peers.length
   const even =
     `${count} nodes tolerate the loss of ${count / 2 - 1}, no more than a cluster of ${count - 1} does; ` +

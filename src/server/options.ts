@@ -137,7 +137,7 @@ function clusterEncryptionProblem(
   cluster: ClusterOptions | undefined,
   texts: ConfigTexts,
 ): string | undefined {
-  const isMember = cluster !== undefined && cluster.peers.length > 1
+  const isMember = cluster !== undefined && cluster.peers?.length !== 1
   if (!isMember || cluster.secret !== undefined) return undefined
   if (texts.get('chronik.cluster.encryption') !== 'required') return undefined
   return (

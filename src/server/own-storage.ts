@@ -32,7 +32,7 @@ export function openStorage(
     priorityOf,
     tailCacheBytes: options.storage?.tailCacheBytes ?? config['chronik.tail.cache.bytes'],
     maxOpenFiles: config['chronik.open.files.max'],
-    onJournalDamage: (damage) => damageRefusal(damage, options.cluster?.peers.length ?? 1),
+    onJournalDamage: (damage) => damageRefusal(damage, options.cluster?.peers?.length ?? 1),
   })
 }
 

@@ -26,7 +26,7 @@ export interface NodeListener {
 
 /** Where the peers are told to reach this node. */
 function raftAddress({ cluster }: ChronikOptions, nodeId: NodeId): string | null {
-  const own = cluster?.peers.find((peer) => peer.nodeId === nodeId)
+  const own = cluster?.peers?.find((peer) => peer.nodeId === nodeId)
   return own === undefined ? null : hostPort(own)
 }
 
@@ -37,7 +37,7 @@ function httpAddress(
   [first]: readonly NodeListener[],
 ): string | null {
   if (http === undefined) return null
-  const own = cluster?.peers.find((peer) => peer.nodeId === nodeId)?.host ?? first?.advertisedHost
+  const own = cluster?.peers?.find((peer) => peer.nodeId === nodeId)?.host ?? first?.advertisedHost
   return hostPort(isWildcard(http.host) ? { host: own ?? http.host, port: http.port } : http)
 }
 

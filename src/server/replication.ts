@@ -56,7 +56,7 @@ export const METADATA_LOG_CONFIG = {
 /** Resolves once the node belongs to a cluster. Fails with OptionsError, FormationError or NetError. */
 export function openReplication(options: ReplicationOptions): Promise<NodeReplication> {
   const { cluster } = options
-  const isCluster = cluster !== undefined && cluster.peers.length > 1
+  const isCluster = cluster !== undefined && cluster.peers?.length !== 1
   return isCluster ? openMember(options, cluster) : Promise.resolve(openAlone(options))
 }
 
@@ -92,7 +92,7 @@ async function openMember(
   cluster: ClusterOptions,
 ): Promise<NodeReplication> {
   const { env, nodeId, store, dataDir, closing } = options
-  const peers = cluster.peers.map(({ nodeId: id, host, port }) => ({
+  const peers = (cluster.peers ?? []).map(({ nodeId: id, host, port }) => ({
     nodeId: asNodeId(id),
     host,
     port,

@@ -36,7 +36,7 @@ export const accepted: readonly Accepted[] = [
         ]),
         [['INSIDE', 'SASL_SSL', 'log-2.shop.svc.cluster.local']],
       )
-      assert.equal(node.cluster?.peers.length, 3)
+      assert.equal(node.cluster?.peers?.length, 3)
       assert.equal(node.httpEncryption, 'required')
       const graceMs = rendered.pod.terminationGracePeriodSeconds * 1000
       assert.ok(graceMs >= Number(node.config['chronik.stop.wait.ms']) + 5000)

@@ -27,11 +27,13 @@ import { LivePeer, type OwnNews, type PeerClaim, type ToldStatus } from './peer.
 import { ReadRounds } from './read-rounds.ts'
 import { VersionedList } from './versioned-list.ts'
 
+const NO_CLAIMS: ReadonlyMap<LogId, PeerClaim> = new Map()
+
 export class Liveness {
   readonly #options: LivenessOptions
   readonly #intervalMs: number
   readonly #electionTimeoutMs: number
-  readonly #peers: ReadonlyMap<NodeId, LivePeer>
+  readonly #peers: Map<NodeId, LivePeer>
   readonly #claims = new VersionedList<LogId, LeaderEpoch>()
   readonly #rounds: ReadRounds
   #status: ToldStatus = { version: 0, bytes: new Uint8Array() }
@@ -82,12 +84,21 @@ export class Liveness {
 
   /** What the node says it leads; nothing while it is down. */
   claimsOf(node: NodeId): ReadonlyMap<LogId, PeerClaim> {
-    const peer = this.#peers.get(node)
-    assert(peer !== undefined, () => `node ${node} is no peer`)
-    return peer.pairing.claims
+    return this.#peers.get(node)?.pairing.claims ?? NO_CLAIMS
   }
 
   // ── What the driver says ──────────────────────────────────────────────────────────────────────────────────────────
+
+  /** A peer that is no longer listed goes down first. */
+  setPeers(nodes: readonly NodeId[]): void {
+    assert(!nodes.includes(this.#options.self.nodeId), 'a node is no peer of itself')
+    for (const node of [...this.#peers.keys()]) {
+      if (nodes.includes(node)) continue
+      this.transportDown(node)
+      this.#peers.delete(node)
+    }
+    for (const node of nodes) if (!this.#peers.has(node)) this.#peers.set(node, new LivePeer(node))
+  }
 
   /** This node leads the group in this epoch, a higher one than it claimed before. */
   claim(group: LogId, epoch: LeaderEpoch): void {

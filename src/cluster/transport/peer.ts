@@ -152,6 +152,13 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
     this.#session = undefined
   }
 
+  /** Ends the session permanently. The handlers hear that the peer is down. */
+  remove(reason: string): void {
+    this.#closed = true
+    if (this.#session !== undefined) this.#endSession(this.#session, reason)
+    for (const dialler of Object.values(this.#diallers)) dialler.stop()
+  }
+
   // What this node dialled.
 
   onVerified(link: OutgoingLink, identity: NodeIdentity): string | undefined {

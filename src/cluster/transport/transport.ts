@@ -7,11 +7,12 @@
 
 import type { NodeId } from '../../base/brand.ts'
 import { assert } from '../../base/assert.ts'
+import { hostPort } from '../../base/hosts.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import {
   type Connection,
   type NetAddress,
-  type NetError,
+  NetError,
   type NetListener,
   OTHER_KEY,
 } from '../../env/network.ts'
@@ -119,11 +120,10 @@ const LANES = 2
 
 export class Transport {
   readonly #context: TransportContext
-  readonly #peers: ReadonlyMap<NodeId, PeerLinks>
+  readonly #peers: Map<NodeId, PeerLinks>
   readonly #connections = new Set<Connection>()
   readonly #clients = new Set<Connection>()
   readonly #incoming = new Set<IncomingLink>()
-  readonly #incomingMax: number
   readonly #counters = { badFrames: 0, handshakesFailed: 0, connectionsDropped: 0 }
   #listener: NetListener | undefined
   #accepted = 0
@@ -149,7 +149,6 @@ export class Transport {
       gone: (connection) => this.#gone(connection),
     }
     this.#peers = new Map(peers.map((peer) => [peer.nodeId, new PeerLinks(this.#context, peer)]))
-    this.#incomingMax = peers.length * LANES * 4 + 16
   }
 
   /** Listening when it resolves. TransportConfigError for settings that can't work, NetError when the port is taken. */
@@ -199,6 +198,24 @@ export class Transport {
     return this.#peers.get(peer)?.state
   }
 
+  /** Dials new peers and those whose address has changed. A peer that is no longer listed goes down, and is refused from then on. */
+  setPeers(peers: readonly PeerAddress[]): void {
+    if (this.#closed) return
+    const wanted = new Map(peers.map((peer) => [peer.nodeId, hostPort(peer)]))
+    assert(!wanted.has(this.#context.self.nodeId), 'a node is no peer of itself')
+    for (const [nodeId, links] of [...this.#peers]) {
+      if (wanted.get(nodeId) === hostPort(links.state.address)) continue
+      this.#peers.delete(nodeId)
+      links.remove(wanted.has(nodeId) ? 'its address has changed' : 'it was removed')
+    }
+    for (const peer of peers) {
+      if (this.#peers.has(peer.nodeId)) continue
+      const links = new PeerLinks(this.#context, peer)
+      this.#peers.set(peer.nodeId, links)
+      links.start()
+    }
+  }
+
   /** Of the peer's process, while it is up. */
   identityOf(peer: NodeId): NodeIdentity | undefined {
     return this.#peers.get(peer)?.identity
@@ -212,15 +229,17 @@ export class Transport {
   send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameNotes): boolean {
     const bytes = frame.reduce((sum, chunk) => sum + chunk.byteLength, 0)
     assert(bytes > 0 && bytes <= this.#context.frameBytesMax, () => `a frame of ${bytes} bytes`)
-    const peer = this.#peers.get(to)
-    assert(peer !== undefined, () => `node ${to} is not a peer`)
-    return !this.#closed && peer.send(lane, frame, notes)
+    return !this.#closed && this.#peers.get(to)?.send(lane, frame, notes) === true
   }
 
   /** A connection to the peer's Kafka protocol, by which this node is its client. Fails with NetError (see `dialClient`). */
   connectClient(to: NodeId, timeoutMs: number): Promise<Connection> {
     const peer = this.#peers.get(to)
-    assert(peer !== undefined, () => `node ${to} is not a peer`)
+    if (peer === undefined) {
+      return Promise.reject(
+        new NetError('EHOSTUNREACH', `node ${to} is not a member of the cluster`),
+      )
+    }
     const { encrypts } = peer
     return dialClient(this.#context, { nodeId: to, ...peer.state.address }, { timeoutMs, encrypts })
   }
@@ -278,7 +297,7 @@ export class Transport {
 
   /** Those that stand are bounded by the peers' lanes. Of the others the oldest makes room. */
   #hasRoom(): boolean {
-    if (this.#incoming.size < this.#incomingMax) return true
+    if (this.#incoming.size < this.#peers.size * LANES * 4 + 16) return true
     for (const link of this.#incoming) {
       if (link.isStanding) continue
       this.#counters.connectionsDropped += 1

@@ -1,6 +1,7 @@
 // A node says who it is and where it is found.
 
 import { array, field, int32, nullable, string, struct } from '../../protocol/schema.ts'
+import { withRegistered } from '../members/member-records.ts'
 import type { BrokerImage } from '../metadata-image.ts'
 import { define, type Form, form, nodeId } from './definition.ts'
 
@@ -35,6 +36,7 @@ export const broker = define({
   apply: (state, record) => ({
     ...state,
     brokers: state.brokers.with(String(record.broker.nodeId), record.broker),
+    members: withRegistered(state.members, record.broker),
   }),
   snapshot: {
     ofCluster: ({ brokers }) => Array.from(brokers.values(), (one) => ({ broker: one })),

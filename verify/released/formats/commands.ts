@@ -25,6 +25,7 @@ const created = {
 
 type LaterCommand =
   | 'updateFeatures'
+  | 'changeMember'
   | 'alterUsers'
   | 'createAccessRules'
   | 'deleteAccessRules'

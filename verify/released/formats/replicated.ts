@@ -58,6 +58,8 @@ const plainBroker: BrokerImage = {
 /** Written only once every node knows it. */
 type Later =
   | 'level'
+  | 'member'
+  | 'memberRemoved'
   | 'accessRule'
   | 'user'
   | 'decoySeed'

@@ -1,0 +1,181 @@
+// The commands that change the members of the cluster, as pure decisions. Each is idempotent, so a caller that does not know the outcome
+// repeats it.
+
+import { asNodeId, type NodeId } from '../../base/brand.ts'
+import { isKnown, Level, type LevelRange, rangeText } from '../../base/format-level.ts'
+import type { Decision } from '../../replicated/state-machine.ts'
+import { type CommandResult, DONE, failed } from '../commands.ts'
+import { levelOf, type MetadataImage } from '../metadata-image.ts'
+import type { MetadataRecord } from '../metadata-records.ts'
+import { type MemberImage, MEMBERS_MAX } from './member-image.ts'
+import { leaveObstacle, removalObstacle } from './removal.ts'
+
+export interface JoinMember {
+  readonly kind: 'join'
+  /** Null: the controller assigns the id after the highest that was ever used. */
+  readonly nodeId: NodeId | null
+  readonly directoryId: string
+  /** `host:port` */
+  readonly raft: string
+  readonly machine: string | null
+  /** The feature levels that the node's build supports. */
+  readonly levels: LevelRange
+  readonly listenerNames: readonly string[]
+  /** Ids that are in use although the metadata may have forgotten them, after an accepted loss. */
+  readonly usedIds: readonly NodeId[]
+}
+
+export type MemberChange =
+  | JoinMember
+  /** Marks the node as leaving. The controller then moves its replicas away and removes it. */
+  | { readonly kind: 'leave'; readonly nodeId: NodeId; readonly validateOnly?: boolean }
+  /** Cancels `leave`. Replicas that have moved stay where they are. */
+  | { readonly kind: 'stay'; readonly nodeId: NodeId }
+  /** REASSIGNMENT_IN_PROGRESS while the node holds a replica or is a metadata voter. */
+  | { readonly kind: 'remove'; readonly nodeId: NodeId }
+  | { readonly kind: 'setMachine'; readonly nodeId: NodeId; readonly machine: string | null }
+
+export interface MemberResult extends CommandResult {
+  /** Null on an error. */
+  readonly nodeId: NodeId | null
+}
+
+type MemberDecision = Decision<MetadataRecord, MemberResult>
+
+const NODE_ID_MAX = 2 ** 31 - 1
+
+const done = (nodeId: NodeId, ...changes: MetadataRecord[]): MemberDecision => ({
+  changes,
+  response: { ...DONE, nodeId },
+})
+
+const refused = (...why: Parameters<typeof failed>): MemberDecision => ({
+  changes: [],
+  response: { ...failed(...why), nodeId: null },
+})
+
+/** `metadataVoters`: the voters of the metadata log, of both sets during a change. */
+export function decideMemberChange(
+  image: MetadataImage,
+  change: MemberChange,
+  metadataVoters: readonly NodeId[],
+): MemberDecision {
+  if (levelOf(image) < Level.MEMBERSHIP) {
+    return refused(
+      'UNSUPPORTED_VERSION',
+      `The cluster is at feature level ${levelOf(image)}, and nodes join and leave from level ${Level.MEMBERSHIP} on. ` +
+        'Upgrade all nodes, then run "chronik cluster upgrade".',
+    )
+  }
+  if (change.kind === 'join') return decideJoin(image, change)
+  const { nodeId } = change
+  const known = image.members.get(nodeId)
+  if (known === undefined) {
+    if (!image.removedMembers.has(nodeId)) {
+      return refused('BROKER_ID_NOT_REGISTERED', `There is no node ${nodeId}.`)
+    }
+    if (change.kind === 'leave' || change.kind === 'remove') return done(nodeId)
+    return refused('BROKER_ID_NOT_REGISTERED', `Node ${nodeId} has been removed.`)
+  }
+  switch (change.kind) {
+    case 'leave': {
+      const obstacle = known.leaving ? undefined : leaveObstacle(image, nodeId)
+      if (obstacle !== undefined) return refused('INVALID_REPLICATION_FACTOR', obstacle)
+      return change.validateOnly === true ? done(nodeId) : updated(known, { leaving: true })
+    }
+    case 'stay':
+      return updated(known, { leaving: false })
+    case 'setMachine':
+      return updated(known, { machine: change.machine })
+    case 'remove': {
+      if (!known.leaving) {
+        return refused('INVALID_REQUEST', `Node ${nodeId} is not marked as leaving.`)
+      }
+      const obstacle = removalObstacle(image, nodeId, metadataVoters)
+      if (obstacle !== undefined) return refused('REASSIGNMENT_IN_PROGRESS', obstacle)
+      return done(nodeId, { type: 'memberRemoved', nodeId, directoryId: known.directoryId })
+    }
+  }
+}
+
+function updated(known: MemberImage, fields: Partial<MemberImage>): MemberDecision {
+  const next = { ...known, ...fields }
+  const isSame = JSON.stringify(next) === JSON.stringify(known)
+  return isSame ? done(known.nodeId) : done(known.nodeId, { type: 'member', ...next })
+}
+
+function decideJoin(image: MetadataImage, join: JoinMember): MemberDecision {
+  const { directoryId, raft, machine } = join
+  const members = [...image.members.values()]
+  const known = members.find((one) => one.directoryId === directoryId)
+  const problem = identityProblem(image, join, known) ?? compatibilityProblem(image, join)
+  if (problem !== undefined) return refused('INVALID_REGISTRATION', problem)
+  if (known !== undefined) return updated(known, { raft, machine })
+  if (members.length >= MEMBERS_MAX) {
+    const text = `The cluster has ${MEMBERS_MAX} nodes, which is the limit. Remove a node first.`
+    return refused('INVALID_REGISTRATION', text)
+  }
+  const used = [...image.members.keys(), ...image.removedMembers.keys(), ...join.usedIds]
+  const nodeId = join.nodeId ?? nextId(used)
+  if (used.includes(nodeId)) {
+    const owner = image.removedMembers.has(nodeId) ? 'a removed node' : 'another node'
+    const text = `The node id ${nodeId} belongs to ${owner}, and ids are never reused. Omit --node-id to have one assigned.`
+    return refused('DUPLICATE_BROKER_REGISTRATION', text)
+  }
+  return done(nodeId, { type: 'member', nodeId, directoryId, raft, machine, leaving: false })
+}
+
+/** After the highest used id; the lowest unused one if that is the highest possible. */
+function nextId(used: readonly NodeId[]): NodeId {
+  const highest = used.reduce<number>((a, b) => Math.max(a, b), 0)
+  if (highest < NODE_ID_MAX) return asNodeId(highest + 1)
+  const taken = new Set<number>(used)
+  let id = 1
+  while (taken.has(id)) id++
+  return asNodeId(id)
+}
+
+function identityProblem(
+  { members, removedMembers }: MetadataImage,
+  { nodeId, directoryId, raft }: JoinMember,
+  known: MemberImage | undefined,
+): string | undefined {
+  const [removed] = [...removedMembers].find(([, id]) => id === directoryId) ?? []
+  if (removed !== undefined) {
+    return `This data directory was admitted as node ${removed}, which has been removed. Give an empty data directory.`
+  }
+  if (known !== undefined && nodeId !== null && nodeId !== known.nodeId) {
+    return `This data directory was admitted as node ${known.nodeId}, not as node ${nodeId}. Omit --node-id.`
+  }
+  // An empty directory at a member's address is usually that member after a failed mount.
+  const resident = [...members.values()].find(
+    (one) => one !== known && one.raft?.toLowerCase() === raft.toLowerCase(),
+  )
+  if (resident === undefined) return undefined
+  return (
+    `${raft} is the address of node ${resident.nodeId}, which has another data directory. Start that node with its own directory. ` +
+    `If the directory is permanently lost, add --lost-directory ${resident.directoryId}, or remove node ${resident.nodeId} first.`
+  )
+}
+
+function compatibilityProblem(image: MetadataImage, join: JoinMember): string | undefined {
+  const level = levelOf(image)
+  if (!isKnown(join.levels, level)) {
+    return (
+      `The cluster is at feature level ${level}, and this version of Chronik supports ${rangeText(join.levels)}. ` +
+      'Install the version that the other nodes run.'
+    )
+  }
+  // Clients of a listener are told only about the nodes that have it.
+  const [first = [], ...others] = [...image.brokers.values()]
+    .map(({ listeners }) => listeners.map(({ name }) => name))
+    .filter((names) => names.length > 0)
+  const missing = first.filter(
+    (name) => others.every((names) => names.includes(name)) && !join.listenerNames.includes(name),
+  )
+  if (missing.length === 0) return undefined
+  return (
+    `Every node of the cluster has the listener ${missing.join(' and ')}, and this node has only ${join.listenerNames.join(' and ')}. ` +
+    'Clients could not reach its partitions; give it the same listener names.'
+  )
+}

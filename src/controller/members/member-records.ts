@@ -1,0 +1,59 @@
+// The metadata records of membership, from `Level.MEMBERSHIP` on. Founders need none: their broker records make them members.
+
+import type { NodeId } from '../../base/brand.ts'
+import { bool, field, nullable, string } from '../../protocol/schema.ts'
+import type { BrokerImage } from '../metadata-image.ts'
+import { define, form, nodeId } from '../records/definition.ts'
+import type { MemberImage, MembersImage } from './member-image.ts'
+
+/** A node joins, or its entry changes. */
+export const member = define({
+  id: 32,
+  form: form('MemberRecord', [
+    field('nodeId', nodeId),
+    field('directoryId', string),
+    field('raft', nullable(string)),
+    field('machine', nullable(string)),
+    field('leaving', bool),
+  ]),
+  apply: (state, { nodeId: id, directoryId, raft, machine, leaving }) => {
+    const entry = { nodeId: id, directoryId, raft, machine, leaving }
+    return { ...state, members: new Map(state.members).set(id, entry) }
+  },
+  snapshot: {
+    // Entries that follow from broker records are left out, so a snapshot below the level has no record of this kind.
+    ofCluster: ({ members, brokers }) =>
+      [...members.values()].filter(
+        (one) => one.leaving || one.machine !== null || !brokers.has(String(one.nodeId)),
+      ),
+  },
+  changes: 'brokersChanged',
+})
+
+/** A node is removed permanently, with its registration and its dynamic configs. */
+export const memberRemoved = define({
+  id: 33,
+  form: form('MemberRemovedRecord', [field('nodeId', nodeId), field('directoryId', string)]),
+  apply: (state, { nodeId: id, directoryId }) => ({
+    ...state,
+    members: new Map([...state.members].filter(([other]) => other !== id)),
+    removedMembers: new Map(state.removedMembers).set(id, directoryId),
+    brokers: state.brokers.without(String(id)),
+    brokerConfigs: state.brokerConfigs.without(String(id)),
+    draining: new Set([...state.draining].filter((other) => other !== id)),
+  }),
+  snapshot: {
+    ofCluster: ({ removedMembers }) =>
+      Array.from(removedMembers, ([id, directoryId]) => ({ nodeId: id, directoryId })),
+  },
+  changes: 'brokersChanged',
+})
+
+/** The members after a broker has registered. */
+export function withRegistered(
+  members: MembersImage['members'],
+  { nodeId: id, directoryId, raft }: BrokerImage,
+): ReadonlyMap<NodeId, MemberImage> {
+  const { machine = null, leaving = false } = members.get(id) ?? {}
+  return new Map(members).set(id, { nodeId: id, directoryId, raft, machine, leaving })
+}

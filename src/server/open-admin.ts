@@ -1,0 +1,61 @@
+// Builds the operator's view of the cluster from this node's parts.
+
+import { type LeaderMoves, NodeClusterAdmin, type PeerFacts } from '../admin/node-cluster-admin.ts'
+import type { NodeId } from '../base/brand.ts'
+import type { Broker } from '../broker/broker.ts'
+import type { Suspects } from '../broker/suspects.ts'
+import type { MetadataView } from '../controller/metadata-view.ts'
+import type { Env } from '../env/env.ts'
+import type { ReplicatedLog } from '../replicated/replicated-log.ts'
+import type { MultiRaft } from '../replication/multiraft.ts'
+
+export function clusterAdmin(parts: {
+  readonly env: Env
+  readonly nodeId: NodeId
+  readonly node: MultiRaft
+  readonly suspects: Suspects
+  readonly controller: MetadataView
+  readonly broker: Broker
+  readonly log: ReplicatedLog
+  readonly moves: LeaderMoves
+}): NodeClusterAdmin {
+  const { env, nodeId, node, suspects, controller, broker, log, moves } = parts
+  return new NodeClusterAdmin({
+    timers: env.timers,
+    nodeId,
+    metadata: controller,
+    cluster: broker.cluster,
+    partitions: broker.partitions,
+    controllerEpoch: () => log.role.epoch,
+    facts: (of) => factsOf(of, { nodeId, node, controller }),
+    moves,
+    suspects: () => suspects.view(),
+    buildOf: (peer) => node.cluster.buildOf(peer),
+  })
+}
+
+function factsOf(
+  of: NodeId,
+  here: {
+    readonly nodeId: NodeId
+    readonly node: MultiRaft
+    readonly controller: MetadataView
+  },
+): PeerFacts {
+  const { nodeId, node, controller } = here
+  const { brokers, draining } = controller.image
+  const isSelf = of === nodeId
+  const registered = brokers.get(String(of))
+  const encrypted = node.cluster.encryptsWith(of)
+  const trouble = node.cluster.troubleWith(of)
+  return {
+    up: isSelf || node.isUp(of),
+    bootId: isSelf ? node.cluster.bootId : (node.cluster.bootIdOf(of) ?? null),
+    version: node.cluster.buildOf(of)?.version ?? null,
+    draining: draining.has(of),
+    ...(encrypted === undefined ? {} : { encrypted }),
+    ...(trouble === undefined ? {} : { trouble }),
+    raft: registered?.raft ?? null,
+    http: registered?.http ?? null,
+  }
+}

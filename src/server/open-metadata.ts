@@ -1,0 +1,117 @@
+// Opens the metadata log and its controller, and starts the tasks that follow the metadata.
+
+import { lossAdmin } from '../admin/node-loss-admin.ts'
+import type { NodeId } from '../base/brand.ts'
+import type { ConfigTexts } from '../base/config/resolve.ts'
+import { levelProblem, type LevelRange } from '../base/format-level.ts'
+import type { Metrics } from '../base/metrics/registry.ts'
+import type { Broker } from '../broker/broker.ts'
+import { CallMethod } from '../cluster/methods.ts'
+import { ClusterController, type ControllerLink } from '../controller/cluster-controller.ts'
+import { Controller } from '../controller/controller.ts'
+import { DirectoryLevel } from '../controller/directory-level.ts'
+import { LevelRise } from '../controller/level-rise.ts'
+import { levelOf, METADATA_LOG_DIRECTORY, METADATA_LOG_ID } from '../controller/metadata-image.ts'
+import type { MetadataView } from '../controller/metadata-view.ts'
+import { TokenExpiry } from '../controller/token-expiry.ts'
+import type { Env } from '../env/env.ts'
+import { RaftLogHost } from '../replicated/raft-log-host.ts'
+import type { MultiRaft } from '../replication/multiraft.ts'
+import type { Store } from '../storage/store.ts'
+import type { AdminHttp } from './admin-http.ts'
+import type { Closing } from './closing.ts'
+import { OptionsError } from './options.ts'
+import { untilDone } from './registering.ts'
+import { METADATA_LOG_CONFIG, type NodeReplication, waitsForMajority } from './replication.ts'
+
+/** What parts that are there before the others will want of them. */
+export interface Known {
+  metadata?: MetadataView
+  http?: AdminHttp
+  /** Resolves once the broker's partitions are open. */
+  readonly broker: PromiseWithResolvers<Broker>
+}
+
+/** The metadata log, and the controller that follows it: at least as far as it was when this node last ran. */
+export async function openMetadata(
+  parts: NodeReplication & {
+    readonly env: Env
+    readonly nodeId: NodeId
+    readonly store: Store
+    readonly metrics: Metrics
+    readonly staticConfigs: ConfigTexts
+    readonly levels: LevelRange
+    readonly closing: Closing
+    readonly http: AdminHttp
+  },
+  known: Known,
+) {
+  const { env, nodeId, store, metrics, staticConfigs, levels, closing, http } = parts
+  const { node, voters, clusterId: formed, isCluster } = parts
+  http.waitsForNodes(() => waitsForMajority(node.cluster))
+  const host = new RaftLogHost({ node, host: env.host, metrics })
+  closing.add('logs', () => host.close())
+  const log = await host.open({
+    id: METADATA_LOG_ID,
+    directory: METADATA_LOG_DIRECTORY,
+    config: METADATA_LOG_CONFIG,
+    voters,
+    ...(formed === undefined ? {} : { clusterId: formed }),
+  })
+  const losses = lossAdmin({
+    ...{ ...parts, log: env.log, metadata: () => known.metadata },
+    checkOrphans: () => void known.broker.promise.then((one) => one.transactions.checkOrphans()),
+  })
+  await http.offer(losses)
+  const local = await Controller.open({
+    ...{ log, nodeId, env, staticConfigs, levels },
+    ...(isCluster ? { members: voters } : {}),
+    isUp: (peer) => node.cluster.takesReplicas(peer),
+    buildOf: (peer) => node.cluster.buildOf(peer),
+    ...(formed === undefined ? {} : { clusterId: formed }),
+  })
+  const controller = isCluster
+    ? new ClusterController({ controller: local, nodeId, env, link: controllerLink(node) })
+    : local
+  closing.add('controller', () => local.close())
+  known.metadata = controller
+  // A start begins with a snapshot of the metadata, which may name topics whose deletion this node had carried out: their logs
+  // must not be made anew (law R7).
+  if (isCluster) await untilDone('to catch up with', env, () => controller.catchUp())
+  followLevel({ env, nodeId, node, store, controller, closing })
+  node.setLagMax(controller.brokerConfigs()['replica.lag.time.max.ms'])
+  http.notReady(() => 'it is opening its partitions')
+  return { host, log, losses, controller }
+}
+
+/** Also a cluster that is not as far yet as this build needs it is refused. */
+function followLevel(parts: {
+  readonly env: Env
+  readonly nodeId: NodeId
+  readonly node: MultiRaft
+  readonly store: Store
+  readonly controller: MetadataView
+  readonly closing: Closing
+}): void {
+  const { node, controller, closing } = parts
+  const problem = levelProblem(controller.knownLevels, levelOf(controller.image), 'the cluster')
+  if (problem !== undefined) throw new OptionsError(problem)
+  const directory = new DirectoryLevel(parts)
+  closing.add('level of the directory', () => directory.close())
+  const rise = new LevelRise({ ...parts, buildOf: (peer) => node.cluster.buildOf(peer) })
+  closing.add('level of the cluster', () => rise.close())
+  const expiry = new TokenExpiry(parts)
+  closing.add('expiry of tokens', () => expiry.close())
+}
+
+const CONTROLLER_CALL_MS_MAX = 15_000
+
+function controllerLink(node: MultiRaft): ControllerLink {
+  const { calls } = node.cluster
+  return {
+    isUp: (peer) => node.isUp(peer),
+    buildOf: (peer) => node.cluster.buildOf(peer),
+    call: (to, body) => calls.call(to, CallMethod.CONTROLLER, body, CONTROLLER_CALL_MS_MAX),
+    onCall: (handler) => calls.handle(CallMethod.CONTROLLER, handler),
+  }
+}
