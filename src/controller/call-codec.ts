@@ -40,6 +40,8 @@ export const COMMAND_LEVELS: Readonly<Record<CommandName, number>> = {
   changeToken: Level.DELEGATION_TOKENS,
   dropExpiredTokens: Level.DELEGATION_TOKENS,
   alterClientQuotas: Level.QUOTAS,
+  alterReassignments: Level.MEMBERSHIP,
+  reportConfigurations: Level.MEMBERSHIP,
   changeTiers: Level.TIERS,
   changeBucketLease: Level.BUCKET_LEASE,
 }

@@ -176,6 +176,14 @@ export class ClusterController implements MetadataView {
     return this.#run('alterClientQuotas', args)
   }
 
+  alterReassignments(...args: Args<'alterReassignments'>): Promise<CommandResult[]> {
+    return this.#run('alterReassignments', args)
+  }
+
+  reportConfigurations(...args: Args<'reportConfigurations'>): Promise<CommandResult[]> {
+    return this.#run('reportConfigurations', args)
+  }
+
   changeTiers(...args: Args<'changeTiers'>): Promise<Result<'changeTiers'>> {
     return this.#run('changeTiers', args)
   }

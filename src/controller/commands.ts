@@ -12,6 +12,7 @@ import type { QuotaEntity } from '../security/client-quota.ts'
 import type { FeatureUpdate } from './levels.ts'
 import type { MemberChange, MemberResult } from './members/member-commands.ts'
 import type { BrokerImage } from './metadata-image.ts'
+import type { ReassignmentCommands } from './reassignment/commands.ts'
 
 export interface CommandResult {
   /** Kafka's code; 0 when the change is committed (or, with `validateOnly`, would be). */
@@ -190,7 +191,7 @@ export interface TokenResult extends CommandResult {
  * and the listeners of `onChange` were called. It never rejects; items that could not be decided or whose commit is
  * unknown carry NOT_CONTROLLER, KAFKA_STORAGE_ERROR or REQUEST_TIMED_OUT.
  */
-export interface ControllerCommands {
+export interface ControllerCommands extends ReassignmentCommands {
   createTopics(
     topics: readonly CreateTopic[],
     options?: { readonly validateOnly?: boolean },

@@ -48,7 +48,6 @@ import {
   type TopicKey,
   type UserChange,
 } from './commands.ts'
-import type { DecisionContext } from './create-topics.ts'
 import { firstRecords, foundersLevel } from './forming.ts'
 import { type BuildOf, decideUpdateFeatures, type FeatureUpdate } from './levels.ts'
 import { ConfigsInForce } from './configs-in-force.ts'
@@ -67,10 +66,15 @@ import {
 import { decodeMetadataSnapshot, encodeMetadataSnapshot } from './metadata-snapshot.ts'
 import { applyMetadata, EMPTY_METADATA, type MetadataState } from './metadata-state.ts'
 import type { MetadataView } from './metadata-view.ts'
+import type {
+  ConfigurationReport,
+  ReassignOptions,
+  ReassignPartition,
+} from './reassignment/commands.ts'
 import { notDone, refusals } from './refusals.ts'
 import { decideRegistration } from './register-broker.ts'
 import { TokenCommands } from './token-commands.ts'
-import { TopicCommands } from './topic-commands.ts'
+import { type CommandContext, TopicCommands } from './topic-commands.ts'
 
 export interface ControllerOptions {
   readonly log: ReplicatedLog
@@ -316,6 +320,17 @@ export class Controller implements MetadataView {
     return this.#topicCommands.alterClientQuotas(alterations, validateOnly)
   }
 
+  alterReassignments(
+    asked: readonly ReassignPartition[],
+    options: ReassignOptions = {},
+  ): Promise<CommandResult[]> {
+    return this.#topicCommands.alterReassignments(asked, options)
+  }
+
+  reportConfigurations(reports: readonly ConfigurationReport[]): Promise<CommandResult[]> {
+    return this.#topicCommands.reportConfigurations(reports)
+  }
+
   changeTiers(changes: readonly SeenTierChange[]): Promise<CommandResult[]> {
     return this.#topicCommands.changeTiers(changes)
   }
@@ -419,7 +434,7 @@ export class Controller implements MetadataView {
     return outcome.kind === 'done' ? outcome.response : notDone(outcome)
   }
 
-  #context(state: MetadataState): DecisionContext {
+  #context(state: MetadataState): CommandContext {
     const nodes = [...state.brokers.values()].map(({ nodeId, rack }) => ({
       nodeId,
       rack,
@@ -431,6 +446,8 @@ export class Controller implements MetadataView {
       broker,
       newId: () => newUuid(this.#env.random),
       bounds: this.#bounds,
+      nowMs: this.#env.clock.nowMs(),
+      era: eraOf(this.#log.role.epoch),
       tiering: {
         hasObjectStore: broker['chronik.object.store'] !== '',
         inForce: (own) => this.#configs.ofTopicIn(state, own),

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { DecisionContext } from './create-topics.ts'
+import type { CommandContext } from './topic-commands.ts'
 import { type CommandResult, ResourceType } from './commands.ts'
 import { PIECE_WEIGHT_MAX } from './in-pieces.ts'
 import { applyRecord, EMPTY_METADATA, type MetadataState } from './metadata-state.ts'
@@ -33,8 +33,10 @@ class Deciding {
       this.perTurn[this.perTurn.length - 1]! += response.length
       return Promise.resolve({ kind: 'done', response })
     },
-    contextOf: (): DecisionContext => ({
+    contextOf: (): CommandContext => ({
       nodes: [{ nodeId: asNodeId(1), rack: null, up: true }],
+      nowMs: 0,
+      era: 0,
       newId: () => String(this.#ids++),
       broker: resolveBrokerConfigs({ staticBroker: new Map() }),
       bounds: { refused: () => undefined },

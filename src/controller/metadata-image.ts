@@ -9,6 +9,7 @@ import type { AccessRules } from '../security/access-rules.ts'
 import type { DelegationToken } from '../security/delegation-token.ts'
 import type { QuotaEntity, QuotaValues } from '../security/client-quota.ts'
 import type { ScramCredential, ScramMechanism } from '../security/sasl/scram-credential.ts'
+import type { GroupMembership, PartitionKey } from './reassignment/membership.ts'
 import type { MembersImage } from './members/member-image.ts'
 
 export interface MetadataImage extends MembersImage {
@@ -33,6 +34,10 @@ export interface MetadataImage extends MembersImage {
   readonly delegationTokens: ReadonlyMap<string, DelegationToken>
   /** See `decoyOf`; undefined until there was a user. */
   readonly decoySeed: Uint8Array | undefined
+  /** The partitions that are being reassigned (`movingPartitions`). */
+  readonly reassignments: ReadonlyMap<LogId, PartitionKey>
+  /** The voters of the metadata log. Undefined until their first change: the founders vote. */
+  readonly metadataGroup: GroupMembership | undefined
   /** Of all topics. */
   readonly partitionCount: number
   /** The first producer id that no block has been given from. */
@@ -71,10 +76,12 @@ export interface TopicImage {
 
 export interface PartitionImage {
   readonly index: number
-  /** The preferred leader first. */
+  /** As Kafka shows them: the preferred leader first; during a reassignment the target, then the replicas that are being removed. */
   readonly replicas: readonly NodeId[]
-  /** Their data directories when the partition was created, in the same order: its voters for ever (laws R6, R7). */
+  /** Their data directories, in the same order (law R6). */
   readonly directories: readonly string[]
+  /** Absent until the first reassignment: `replicas` are the initial voters. Read it with `membershipOf`. */
+  readonly membership?: GroupMembership
 }
 
 export interface BrokerImage {
@@ -104,7 +111,7 @@ export interface MetadataChange {
   readonly image: MetadataImage
   readonly topicsCreated: readonly TopicImage[]
   readonly topicsDeleted: readonly TopicImage[]
-  /** Topics that were there before and got further partitions, or other configs. */
+  /** Topics that were there before and got further partitions, other replicas or other configs. */
   readonly topicsChanged: readonly TopicImage[]
   /** Dynamic broker configs changed: the configs in force of any topic may have. */
   readonly brokerConfigsChanged: boolean

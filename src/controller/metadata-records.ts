@@ -20,6 +20,7 @@ import { draining } from './records/draining.ts'
 import { feature } from './records/feature.ts'
 import { groupConfig } from './records/group-config.ts'
 import { level } from './records/level.ts'
+import { metadataVoters, partitionVoters } from './records/voters.ts'
 import { partitions } from './records/partitions.ts'
 import { producerIds } from './records/producer-ids.ts'
 import { tier } from './records/tier.ts'
@@ -51,6 +52,8 @@ const KINDS = {
   topic,
   partitions,
   directories,
+  partitionVoters,
+  metadataVoters,
   topicConfig,
   topicDeleted,
 }

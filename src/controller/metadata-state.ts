@@ -6,6 +6,7 @@ import type { TierState } from '../base/tier-state.ts'
 import { AccessRules } from '../security/access-rules.ts'
 import type { MetadataImage, TopicImage } from './metadata-image.ts'
 import { kindOf, type MetadataRecord } from './metadata-records.ts'
+import type { PartitionKey } from './reassignment/membership.ts'
 
 export interface MetadataState extends MetadataImage {
   readonly topics: PersistentMap<TopicImage>
@@ -19,6 +20,7 @@ export interface MetadataState extends MetadataImage {
   readonly clientQuotas: MapOf<MetadataImage['clientQuotas']>
   readonly tiers: PersistentMap<TierState, LogId>
   readonly formerManifests: PersistentMap<string, LogId>
+  readonly reassignments: PersistentMap<PartitionKey, LogId>
   /** Topics with '.' or '_' in their names, by the name with all of these made the same. */
   readonly namesByCollision: PersistentMap<string>
 }
@@ -41,6 +43,8 @@ export const EMPTY_METADATA: MetadataState = {
   delegationTokens: PersistentMap.empty(),
   decoySeed: undefined,
   namesByCollision: PersistentMap.empty(),
+  reassignments: PersistentMap.empty(),
+  metadataGroup: undefined,
   partitionCount: 0,
   nextProducerId: 0,
   accessRules: AccessRules.EMPTY,

@@ -101,7 +101,7 @@ export function checkAssignments(
   return { ok: true, assignments: chosen.map((brokerIds) => brokerIds.map(asNodeId)) }
 }
 
-function assignmentProblem(
+export function assignmentProblem(
   nodes: readonly NodeId[],
   brokerIds: readonly number[],
   replicationFactor: number,

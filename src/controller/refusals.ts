@@ -41,6 +41,8 @@ export const refusals: Refusals = {
   changeToken: (error) => ({ ...error, token: null }),
   dropExpiredTokens: (error) => error,
   alterClientQuotas: (error, alterations) => alterations.map(() => error),
+  alterReassignments: (error, partitions) => partitions.map(() => error),
+  reportConfigurations: (error, reports) => reports.map(() => error),
   changeTiers: (error, changes) => changes.map(() => error),
   changeBucketLease: (error) => error,
   updateFeatures: (error) => error,

@@ -30,9 +30,22 @@ import { levelOf } from './metadata-image.ts'
 import type { MetadataRecord } from './metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata-state.ts'
 import { forOlderBuilds } from './older-configs.ts'
+import { decideAlterReassignments } from './reassignment/alter.ts'
+import type {
+  ConfigurationReport,
+  ReassignOptions,
+  ReassignPartition,
+} from './reassignment/commands.ts'
+import { decideReports } from './reassignment/reports.ts'
 import { notDone, refusals } from './refusals.ts'
 
 type Decided<Result> = Decision<MetadataRecord, Result[]>
+
+export interface CommandContext extends DecisionContext {
+  readonly nowMs: number
+  /** How often a loss of the metadata was accepted. */
+  readonly era: number
+}
 
 export interface TopicCommandsOptions {
   readonly timers: Pick<Timers, 'soon'>
@@ -40,7 +53,7 @@ export interface TopicCommandsOptions {
   readonly submit: <Result>(
     decide: (state: MetadataState) => Decided<Result>,
   ) => Promise<CommandOutcome<Result[]>>
-  readonly contextOf: (state: MetadataState) => DecisionContext
+  readonly contextOf: (state: MetadataState) => CommandContext
   readonly brokerLayersOf: (state: MetadataState) => ConfigLayers
 }
 
@@ -169,6 +182,32 @@ export class TopicCommands {
         return decideAlterQuotas(state, some, { twice, quotasMax })
       },
       refuse: refusals.alterClientQuotas,
+    })
+  }
+
+  alterReassignments(
+    partitions: readonly ReassignPartition[],
+    { allowReplicationFactorChange = true, validateOnly = false }: ReassignOptions,
+  ): Promise<CommandResult[]> {
+    const twice = repeated(partitions.map(({ topic, partition }) => `${topic}-${partition}`))
+    return this.#run(partitions, {
+      validateOnly,
+      weightOf: () => 1,
+      decide: (state, some) =>
+        decideAlterReassignments(state, some, {
+          ...this.#options.contextOf(state),
+          twice,
+          allowReplicationFactorChange,
+        }),
+      refuse: refusals.alterReassignments,
+    })
+  }
+
+  reportConfigurations(reports: readonly ConfigurationReport[]): Promise<CommandResult[]> {
+    return this.#run(reports, {
+      weightOf: () => 1,
+      decide: (state, some) => decideReports(state, some, this.#options.contextOf(state)),
+      refuse: refusals.reportConfigurations,
     })
   }
 

@@ -121,7 +121,7 @@ export function mostHeldBack(ends: Iterable<StableEnd>): StableEnd[] {
 }
 
 /** The id of the producer whose transaction holds back each partition; null where it has ended meanwhile. */
-export function holdersOf(
+export function transactionHoldersOf(
   here: Here,
   held: readonly StableEnd[],
 ): Promise<ByPartition<number | null>> {

@@ -11,10 +11,9 @@ export const topicDeleted = define({
   form: form('TopicDeletedRecord', [field('topicId', uuid)]),
   apply: (state, { topicId }) => {
     const { id, name, partitions } = topicOf(state, topicId)
-    const formerManifests = partitions.reduce(
-      (rest, { index }) => rest.without(asLogId(`${id}-${index}`)),
-      state.formerManifests,
-    )
+    const logIds = partitions.map(({ index }) => asLogId(`${id}-${index}`))
+    const formerManifests = logIds.reduce((rest, log) => rest.without(log), state.formerManifests)
+    const reassignments = logIds.reduce((rest, log) => rest.without(log), state.reassignments)
     return {
       ...state,
       topics: state.topics.without(name),
@@ -23,6 +22,7 @@ export const topicDeleted = define({
         ? state.namesByCollision.without(unifyCollisionCharacters(name))
         : state.namesByCollision,
       formerManifests,
+      reassignments,
       partitionCount: state.partitionCount - partitions.length,
     }
   },

@@ -33,6 +33,8 @@ type LaterCommand =
   | 'changeToken'
   | 'dropExpiredTokens'
   | 'alterClientQuotas'
+  | 'alterReassignments'
+  | 'reportConfigurations'
   | 'changeTiers'
   | 'changeBucketLease'
 

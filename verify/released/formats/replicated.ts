@@ -65,6 +65,8 @@ type Later =
   | 'decoySeed'
   | 'delegationToken'
   | 'clientQuota'
+  | 'partitionVoters'
+  | 'metadataVoters'
   | 'tier'
   | 'bucketLease'
   | 'groupConfig'
@@ -124,6 +126,8 @@ const laterParts: readonly string[] = [
   'decoySeed',
   'delegationTokens',
   'clientQuotas',
+  'reassignments',
+  'metadataGroup',
   'tiers',
   'formerManifests',
   'bucketLease',

@@ -20,7 +20,7 @@ import type { transactionOperations } from '../operations/transactions.ts'
 import { pageOfNames } from '../pages.ts'
 import {
   describeTransactionalIds,
-  holdersOf,
+  transactionHoldersOf,
   isHeldBack,
   listTransactionalIds,
   mostHeldBack,
@@ -57,7 +57,7 @@ export const transactionHandlers: Handlers<Operations> = {
       .filter(({ topic }) => mayDescribeTopic(may, topic))
       .toSorted(byPlace)
     const ends = await stableEnds(here, partitions)
-    const holders = await holdersOf(here, mostHeldBack(ends.values()))
+    const holders = await transactionHoldersOf(here, mostHeldBack(ends.values()))
     const partitionsDetail = partitions.map((at) => {
       const end = ends.get(keyOf(at))
       const holder = end === undefined || isHeldBack(end) ? holders.get(keyOf(at)) : null
@@ -97,7 +97,7 @@ export const transactionHandlers: Handlers<Operations> = {
     const all = allPartitions(here, name)
     const ends = await stableEnds(here, all)
     const held = mostHeldBack(ends.values()).toSorted(byPlace)
-    const holders = await holdersOf(here, held)
+    const holders = await transactionHoldersOf(here, held)
     const producerIds = [...new Set(holders.values())].filter((id) => id !== null)
     const { found, complete } = await transactionsOf(here, producerIds)
     const open = found.filter(({ state }) => UNFINISHED_STATES.includes(state))

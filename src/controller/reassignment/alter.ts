@@ -1,0 +1,108 @@
+// Decides AlterPartitionReassignments (KIP-455, KIP-860). It records targets only; the driver sets the steps.
+
+import type { Voter } from '../../base/voter.ts'
+import type { Decision } from '../../replicated/state-machine.ts'
+import { type CommandResult, DONE, failed } from '../commands.ts'
+import { logIdOf, type MetadataImage } from '../metadata-image.ts'
+import type { MetadataRecord } from '../metadata-records.ts'
+import { assignmentProblem, type PlacementNode } from '../placement.ts'
+import type { ReassignPartition } from './commands.ts'
+import { levelRefusal, votersRecord } from './groups.ts'
+import { type GroupMembership, holdersOf, membershipOf, nodeIdsOf, targetOf } from './membership.ts'
+import { stepIdOf, withNewTarget } from './transitions.ts'
+
+export interface AlterContext {
+  /** The nodes that may take replicas. */
+  readonly nodes: readonly PlacementNode[]
+  /** `topic-partition` of the items that the request has more than once. */
+  readonly twice: ReadonlySet<string>
+  readonly allowReplicationFactorChange: boolean
+  readonly nowMs: number
+  readonly era: number
+}
+
+export function decideAlterReassignments(
+  image: MetadataImage,
+  items: readonly ReassignPartition[],
+  context: AlterContext,
+): Decision<MetadataRecord, CommandResult[]> {
+  const moment = { stepId: stepIdOf(image, context.era), nowMs: context.nowMs }
+  const changes: MetadataRecord[] = []
+  const response = items.map((item) => {
+    const name = `${item.topic}-${item.partition}`
+    if (context.twice.has(name)) {
+      return failed('INVALID_REQUEST', `Partition ${name} is in the request twice.`)
+    }
+    const topic = image.topics.get(item.topic)
+    const partition = topic?.partitions[item.partition]
+    if (topic === undefined || partition === undefined) {
+      const missing = topic === undefined ? `topic '${item.topic}'` : `partition ${name}`
+      return failed('UNKNOWN_TOPIC_OR_PARTITION', `There is no ${missing}.`)
+    }
+    const group = membershipOf(partition)
+    const target =
+      item.replicas === null
+        ? cancelledTarget(group, name, context)
+        : (levelRefusal(image) ?? chosenTarget(image, group, item.replicas, context))
+    if ('errorCode' in target) return target
+    const next = withNewTarget(group, target, moment)
+    if (next !== group) changes.push(votersRecord(logIdOf(topic, partition.index), next))
+    return DONE
+  })
+  return { changes, response }
+}
+
+function cancelledTarget(
+  { reassignment }: GroupMembership,
+  name: string,
+  { nodes }: AlterContext,
+): readonly Voter[] | CommandResult {
+  if (reassignment === undefined) {
+    return failed('NO_REASSIGNMENT_IN_PROGRESS', `Partition ${name} is not being reassigned.`)
+  }
+  const gone = nodeIdsOf(reassignment.original).find((id) =>
+    nodes.every(({ nodeId }) => nodeId !== id),
+  )
+  if (gone === undefined) return reassignment.original
+  return failed(
+    'INVALID_REPLICA_ASSIGNMENT',
+    `The reassignment of ${name} can't be cancelled, because broker ${gone} is leaving the cluster or has left it. ` +
+      'Give the partition another target instead.',
+  )
+}
+
+function chosenTarget(
+  image: MetadataImage,
+  group: GroupMembership,
+  replicas: readonly number[],
+  { nodes, allowReplicationFactorChange }: AlterContext,
+): readonly Voter[] | CommandResult {
+  const problem = assignmentProblem(
+    nodes.map(({ nodeId }) => nodeId),
+    replicas,
+    replicas.length,
+  )
+  if (problem !== undefined) return failed('INVALID_REPLICA_ASSIGNMENT', problem)
+  const present = targetOf(group).length
+  if (!allowReplicationFactorChange && replicas.length !== present) {
+    return failed(
+      'INVALID_REPLICATION_FACTOR',
+      `The replication factor would change from ${present} to ${replicas.length}, which the request does not allow.`,
+    )
+  }
+  return votersOn(image, group, replicas)
+}
+
+/** A node that holds a replica keeps the directory that the group knows it by. The others must be registered. */
+export function votersOn(
+  { brokers }: Pick<MetadataImage, 'brokers'>,
+  group: GroupMembership,
+  nodeIds: readonly number[],
+): Voter[] {
+  const holders = holdersOf(group)
+  return nodeIds.map((id) => {
+    const { nodeId, directoryId } =
+      holders.find((voter) => voter.nodeId === id) ?? brokers.get(String(id))!
+    return { nodeId, directoryId }
+  })
+}

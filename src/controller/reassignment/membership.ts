@@ -1,0 +1,133 @@
+// What the metadata knows about the voters of a Raft group. The controller holds the intent (the target and the next step), the group
+// holds the truth, and its leader reports each configuration that it commits (decision 0042).
+
+import {
+  asOffset,
+  type LeaderEpoch,
+  type LogId,
+  type NodeId,
+  type Offset,
+} from '../../base/brand.ts'
+import type { Voter } from '../../base/voter.ts'
+import type { MetadataImage, PartitionImage, TopicImage } from '../metadata-image.ts'
+
+export interface GroupMembership {
+  /** The voters that the group was created with. Only these go into a descriptor (law R7). */
+  readonly initial: readonly Voter[]
+  /** The last recorded configuration, the preferred leader first. The group may be ahead of it. */
+  readonly voters: readonly Voter[]
+  /** A committed epoch whose configuration is `voters` alone. Undefined until the first report. */
+  readonly epoch: LeaderEpoch | undefined
+  /** Where `epoch` starts in the group's log; 0 without an epoch. Together they are the floor of a replica that is created later. */
+  readonly startOffset: Offset
+  readonly reassignment: Reassignment | undefined
+}
+
+export interface Reassignment {
+  /** The final voters, the preferred leader first. */
+  readonly target: readonly Voter[]
+  /** The voters before the reassignment, to which a cancellation returns. */
+  readonly original: readonly Voter[]
+  /** Undefined while the reassignment waits for its turn, or for a node that is down. */
+  readonly step: ReassignmentStep | undefined
+  /**
+   * Nodes that only a withdrawn step named. The group may have begun that step, so they may be voters, and they keep their replicas
+   * until the leader confirms the current step. Empty without a step.
+   */
+  readonly superseded: readonly Voter[]
+  /** Wall clock time of the request. */
+  readonly startedMs: number
+}
+
+export interface ReassignmentStep {
+  /** The configuration that the leader is to commit next. Equal to the recorded voters where it only withdraws an earlier step. */
+  readonly voters: readonly Voter[]
+  /**
+   * The metadata offset that set the step, plus 10^12 for each accepted loss of the metadata: a later step always has a higher id.
+   * A positive safe integer.
+   */
+  readonly id: number
+}
+
+export interface PartitionKey {
+  readonly topicId: string
+  readonly partition: number
+}
+
+export interface MovingPartition {
+  readonly id: LogId
+  readonly topic: TopicImage
+  readonly partition: PartitionImage
+  readonly membership: GroupMembership
+  readonly reassignment: Reassignment
+}
+
+export const isSameVoter = (a: Voter, b: Voter): boolean =>
+  a.nodeId === b.nodeId && a.directoryId === b.directoryId
+
+export const hasVoter = (voters: readonly Voter[], voter: Voter): boolean =>
+  voters.some((other) => isSameVoter(other, voter))
+
+/** In any order. */
+export const areSameVoters = (a: readonly Voter[], b: readonly Voter[]): boolean =>
+  a.length === b.length && a.every((voter) => hasVoter(b, voter))
+
+export const without = (voters: readonly Voter[], others: readonly Voter[]): Voter[] =>
+  voters.filter((voter) => !hasVoter(others, voter))
+
+/** In the order of their first appearance. */
+export const unionOf = (...sets: readonly (readonly Voter[])[]): Voter[] =>
+  sets.reduce<Voter[]>((all, set) => [...all, ...without(set, all)], [])
+
+export const nodeIdsOf = (voters: readonly Voter[]): NodeId[] => voters.map(({ nodeId }) => nodeId)
+
+/** Also of a partition that was never reassigned. */
+export function membershipOf(partition: PartitionImage): GroupMembership {
+  if (partition.membership !== undefined) return partition.membership
+  const { replicas, directories } = partition
+  const voters = replicas.map((nodeId, i) => ({ nodeId, directoryId: directories[i] ?? '' }))
+  return {
+    initial: voters,
+    voters,
+    epoch: undefined,
+    startOffset: asOffset(0),
+    reassignment: undefined,
+  }
+}
+
+/** Everyone who must keep a replica: the recorded voters and whoever the group may have made a voter since. */
+export function holdersOf({ voters, reassignment }: GroupMembership): readonly Voter[] {
+  if (reassignment?.step === undefined) return voters
+  return unionOf(voters, reassignment.step.voters, reassignment.superseded)
+}
+
+/** Where the group will be once its reassignment, if any, is complete. */
+export const targetOf = ({ voters, reassignment }: GroupMembership): readonly Voter[] =>
+  reassignment?.target ?? voters
+
+/** The size of the target. During a reassignment `replicas` is longer. */
+export const replicationFactorOf = ({ membership, replicas }: PartitionImage): number =>
+  membership === undefined ? replicas.length : targetOf(membership).length
+
+/** Kafka's adding replicas: in the target, and not voters yet. */
+export function addingReplicas({ membership }: PartitionImage): NodeId[] {
+  return membership === undefined ? [] : nodeIdsOf(without(targetOf(membership), membership.voters))
+}
+
+/** Kafka's removing replicas: they hold a replica and are not in the target. */
+export function removingReplicas({ membership }: PartitionImage): NodeId[] {
+  if (membership === undefined) return []
+  return nodeIdsOf(without(holdersOf(membership), targetOf(membership)))
+}
+
+/** The partitions that are being reassigned, without a scan of the others. The metadata group is not among them. */
+export function* movingPartitions(
+  image: Pick<MetadataImage, 'reassignments' | 'topicsById'>,
+): Iterable<MovingPartition> {
+  for (const [id, { topicId, partition: index }] of image.reassignments) {
+    const topic = image.topicsById.get(topicId)!
+    const partition = topic.partitions[index]!
+    const membership = partition.membership!
+    yield { id, topic, partition, membership, reassignment: membership.reassignment! }
+  }
+}

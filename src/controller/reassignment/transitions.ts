@@ -1,0 +1,100 @@
+// How a group's membership changes: pure functions from one `GroupMembership` to the next.
+//
+// A step that was published may be under way in the group, whatever the controller decides later. It is therefore never dropped, only
+// replaced by a step with a higher id, and a reassignment ends only when the leader has confirmed its last step.
+
+import type { Voter } from '../../base/voter.ts'
+import type { MetadataImage } from '../metadata-image.ts'
+import type { ConfigurationReport } from './commands.ts'
+import {
+  areSameVoters,
+  type GroupMembership,
+  hasVoter,
+  holdersOf,
+  unionOf,
+  without,
+} from './membership.ts'
+
+export interface Moment {
+  /** For a step that is set by this decision (`stepIdOf`). */
+  readonly stepId: number
+  readonly nowMs: number
+}
+
+/** An accepted loss may shorten the metadata log, so the offset alone could go back. */
+const STEP_IDS_PER_ERA = 1_000_000_000_000
+
+export const stepIdOf = ({ offset }: Pick<MetadataImage, 'offset'>, era: number): number =>
+  era * STEP_IDS_PER_ERA + offset
+
+/** Starts a reassignment, or gives the running one another target. Returns its argument if nothing changes. */
+export function withNewTarget(
+  group: GroupMembership,
+  target: readonly Voter[],
+  { stepId, nowMs }: Moment,
+): GroupMembership {
+  const running = group.reassignment
+  const before = running?.target ?? group.voters
+  if (areSameVoters(before, target) && before.every((one, i) => one.nodeId === target[i]!.nodeId)) {
+    return group
+  }
+  const reassignment = {
+    ...(running ?? { original: group.voters, step: undefined, superseded: [], startedMs: nowMs }),
+    target,
+  }
+  const next = { ...group, reassignment }
+  if (reassignment.step === undefined) return settled(next)
+  // A step that also leads to the new target keeps what it has copied.
+  const added = without(reassignment.step.voters, group.voters)
+  const removed = without(group.voters, reassignment.step.voters)
+  const isOnTheWay =
+    added.every((voter) => hasVoter(target, voter)) &&
+    removed.every((voter) => !hasVoter(target, voter))
+  return isOnTheWay ? next : withStep(next, group.voters, stepId)
+}
+
+/** Sets the step of a running reassignment. With the recorded voters, it withdraws the current step. */
+export function withStep(
+  group: GroupMembership,
+  voters: readonly Voter[],
+  stepId: number,
+): GroupMembership {
+  const reassignment = group.reassignment!
+  const superseded = without(holdersOf(group), unionOf(group.voters, voters))
+  const id = Math.max(stepId, (reassignment.step?.id ?? 0) + 1)
+  return { ...group, reassignment: { ...reassignment, step: { voters, id }, superseded } }
+}
+
+/** Records what the leader has committed, even if no step asked for it. Returns its argument if the report says nothing new. */
+export function withReport(
+  group: GroupMembership,
+  report: ConfigurationReport,
+  stepId: number,
+): GroupMembership {
+  const { epoch, startOffset } = report
+  const isKnown = areSameVoters(group.voters, report.voters)
+  // An epoch has one configuration.
+  if (group.epoch !== undefined && epoch < group.epoch + (isKnown ? 0 : 1)) return group
+  const kept = group.voters.filter((voter) => hasVoter(report.voters, voter))
+  const recorded = { ...group, voters: unionOf(kept, report.voters), epoch, startOffset }
+  const { reassignment } = group
+  const step = reassignment?.step
+  if (reassignment === undefined || step === undefined) {
+    return isKnown && epoch === group.epoch ? group : settled(recorded)
+  }
+  if (!areSameVoters(step.voters, report.voters)) {
+    // The group completed a withdrawn step. The current one was planned from other voters.
+    if (!isKnown) return withStep(recorded, recorded.voters, stepId)
+  } else if (report.stepId === step.id) {
+    const confirmed = { ...reassignment, step: undefined, superseded: [] }
+    return settled({ ...recorded, reassignment: confirmed })
+  }
+  return isKnown && epoch === group.epoch ? group : recorded
+}
+
+/** Ends a reassignment that has no step and has reached its target. */
+function settled(group: GroupMembership): GroupMembership {
+  const target = group.reassignment?.target
+  if (target === undefined || !areSameVoters(group.voters, target)) return group
+  return { ...group, voters: target, reassignment: undefined }
+}

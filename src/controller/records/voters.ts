@@ -1,0 +1,155 @@
+// The voters of a Raft group, or its reassignment, change. Each record holds the group's whole membership, so replay needs no history.
+
+import { assert } from '../../base/assert.ts'
+import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
+import {
+  array,
+  field,
+  int32,
+  int64,
+  type Out,
+  string,
+  struct,
+  uuid,
+} from '../../protocol/schema.ts'
+import { logIdOf, type PartitionImage } from '../metadata-image.ts'
+import {
+  type GroupMembership,
+  holdersOf,
+  nodeIdsOf,
+  targetOf,
+  unionOf,
+} from '../reassignment/membership.ts'
+import { define, type Form, form, nodeId } from './definition.ts'
+import { topicOf, withTopic } from './topics.ts'
+
+/** Keeps a record below the codec's limit of array elements, also with 64 voters in each set. */
+const GROUPS_PER_RECORD_MAX = 1000
+
+const voterSet = array(struct([field('nodeId', nodeId), field('directoryId', string)]))
+
+const stored = struct([
+  field('initial', voterSet),
+  field('voters', voterSet),
+  /** -1: none. */
+  field('epoch', int32),
+  field('startOffset', int64),
+  /** Empty: no reassignment. */
+  field('target', voterSet),
+  field('original', voterSet),
+  /** Empty: no step. */
+  field('step', voterSet),
+  field('stepId', int64),
+  field('superseded', voterSet),
+  field('startedMs', int64),
+])
+
+function toStored(group: GroupMembership): Out<typeof stored> {
+  const { initial, voters, epoch, startOffset, reassignment } = group
+  const { target = [], original = [], step, superseded = [], startedMs = 0 } = reassignment ?? {}
+  return {
+    initial: [...initial],
+    voters: [...voters],
+    epoch: epoch ?? -1,
+    startOffset,
+    target: [...target],
+    original: [...original],
+    step: [...(step?.voters ?? [])],
+    stepId: step?.id ?? 0,
+    superseded: [...superseded],
+    startedMs,
+  }
+}
+
+function fromStored(fields: Out<typeof stored>): GroupMembership {
+  const { initial, voters, epoch, target, original, superseded, startedMs } = fields
+  const step = fields.step.length === 0 ? undefined : { voters: fields.step, id: fields.stepId }
+  return {
+    initial,
+    voters,
+    epoch: epoch < 0 ? undefined : asLeaderEpoch(epoch),
+    startOffset: asOffset(fields.startOffset),
+    reassignment:
+      target.length === 0 ? undefined : { target, original, step, superseded, startedMs },
+  }
+}
+
+interface PartitionVoters {
+  readonly topicId: string
+  readonly partitions: readonly { readonly index: number; readonly membership: GroupMembership }[]
+}
+
+const partitionsForm = form('PartitionVotersRecord', [
+  field('topicId', uuid),
+  field('partitions', array(struct([field('index', int32), field('membership', stored)]))),
+])
+
+export const partitionVoters = define<PartitionVoters>({
+  id: 26,
+  form: {
+    encode: ({ topicId, partitions }) =>
+      partitionsForm.encode({
+        topicId,
+        partitions: partitions.map((one) => ({ ...one, membership: toStored(one.membership) })),
+      }),
+    decode: (bytes) => {
+      const { topicId, partitions } = partitionsForm.decode(bytes)
+      return {
+        topicId,
+        partitions: partitions.map((one) => ({ ...one, membership: fromStored(one.membership) })),
+      }
+    },
+  },
+  apply: (state, { topicId, partitions: changed }) => {
+    const topic = topicOf(state, topicId)
+    const partitions = topic.partitions.slice()
+    let { reassignments } = state
+    for (const { index, membership } of changed) {
+      assert(partitions[index] !== undefined, () => `no partition ${topic.name}-${index}`)
+      partitions[index] = partitionWith(index, membership)
+      const id = logIdOf(topic, index)
+      reassignments =
+        membership.reassignment === undefined
+          ? reassignments.without(id)
+          : reassignments.with(id, { topicId, partition: index })
+    }
+    return withTopic({ ...state, reassignments }, { ...topic, partitions })
+  },
+  snapshot: {
+    ofTopic: ({ id: topicId, partitions }) => {
+      const moved = partitions.flatMap(({ index, membership }) =>
+        membership === undefined ? [] : [{ index, membership }],
+      )
+      return Array.from({ length: Math.ceil(moved.length / GROUPS_PER_RECORD_MAX) }, (_, i) => ({
+        topicId,
+        partitions: moved.slice(i * GROUPS_PER_RECORD_MAX, (i + 1) * GROUPS_PER_RECORD_MAX),
+      }))
+    },
+  },
+  changes: ({ topicId }) => topicId,
+})
+
+function partitionWith(index: number, membership: GroupMembership): PartitionImage {
+  assert(membership.voters.length > 0, 'a group without voters')
+  const shown = unionOf(targetOf(membership), holdersOf(membership))
+  const directories = shown.map(({ directoryId }) => directoryId)
+  return { index, replicas: nodeIdsOf(shown), directories, membership }
+}
+
+const metadataForm = form('MetadataVotersRecord', [field('membership', stored)])
+const metadataGroupForm: Form<{ readonly membership: GroupMembership }> = {
+  encode: ({ membership }) => metadataForm.encode({ membership: toStored(membership) }),
+  decode: (bytes) => ({ membership: fromStored(metadataForm.decode(bytes).membership) }),
+}
+
+/** Listeners compare `metadataGroup` of the two images. */
+export const metadataVoters = define({
+  id: 27,
+  form: metadataGroupForm,
+  apply: (state, { membership }) => ({ ...state, metadataGroup: membership }),
+  snapshot: {
+    ofCluster: ({ metadataGroup: membership }) =>
+      membership === undefined ? [] : [{ membership }],
+  },
+  changes: 'nothing',
+})
