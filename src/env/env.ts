@@ -5,6 +5,7 @@
 import type { Disk } from './disk.ts'
 import type { Network } from './network.ts'
 import type { OutgoingHttp } from './outgoing-http.ts'
+import type { Workers } from './workers.ts'
 
 export interface Env {
   readonly clock: Clock
@@ -15,6 +16,7 @@ export interface Env {
   readonly outgoingHttp: OutgoingHttp
   readonly log: Logger
   readonly host: Host
+  readonly workers: Workers
 }
 
 export interface Clock {

@@ -9,6 +9,7 @@ import { NodeHost } from './node-host.ts'
 import { NodeNetwork } from './node-network.ts'
 import { refuseOlderNode } from './runtime.ts'
 import { NodeOutgoingHttp } from './node-outgoing-http.ts'
+import { NodeWorkers } from './node-workers.ts'
 
 export interface NodeEnvOptions {
   readonly log?: LogOptions
@@ -26,5 +27,6 @@ export function nodeEnv(options: NodeEnvOptions = {}): Env {
     outgoingHttp: new NodeOutgoingHttp(names),
     log: createLogger(options.log),
     host: new NodeHost({ json: options.log?.json ?? false }),
+    workers: new NodeWorkers(),
   }
 }

@@ -13,6 +13,7 @@ import type { CutMode } from './sim-inode.ts'
 import { SimNetworkPort, type NetHost, type SimNetwork } from './sim-network.ts'
 import { type AnswerOutgoing, SimOutgoingHttp } from './sim-outgoing-http.ts'
 import { SimProcess } from './sim-process.ts'
+import { simWorkers } from './sim-workers.ts'
 
 const MEMORY_BYTES = 50 << 20
 
@@ -84,6 +85,7 @@ export class SimHost {
       outgoingHttp: new SimOutgoingHttp(network, this.#net, state),
       log: this.#logger(state, {}),
       host: this.#hostPort(state),
+      workers: simWorkers(this.#hostPort(state)),
     }
   }
 

@@ -1,0 +1,101 @@
+// A bounded queue in front of one worker thread. The thread starts with the first request, and ends when a request times out or when
+// it has been idle; the next request starts another.
+
+import type { Env, Timer } from './env.ts'
+import type { WorkerLimits, WorkerOutcome, WorkerProgram, WorkerThread } from './workers.ts'
+
+export interface WorkerQueueOptions<Request, Response> extends WorkerLimits {
+  readonly program: () => Promise<WorkerProgram<Request, Response>>
+  /** For one request, from when it leaves the queue. */
+  readonly timeoutMs: number
+  readonly idleMs: number
+  /** Bounds on the requests that are waiting or running. A single request may exceed `sizeMax`. */
+  readonly lengthMax: number
+  readonly sizeMax: number
+}
+
+export type QueuedOutcome<Response> =
+  | WorkerOutcome<Response>
+  | { readonly kind: 'timeout' | 'queue-full' }
+
+type WorkerEnv = Pick<Env, 'workers' | 'timers' | 'host'>
+
+export class WorkerQueue<Request, Response> {
+  readonly #env: WorkerEnv
+  readonly #options: WorkerQueueOptions<Request, Response>
+  #thread: WorkerThread<Request, Response> | undefined
+  /** Resolves when everything queued so far has finished. Never rejects. */
+  #tail: Promise<unknown> = Promise.resolve()
+  #length = 0
+  #size = 0
+  #idleTimer: Timer | undefined
+  #closed = false
+
+  constructor(env: WorkerEnv, options: WorkerQueueOptions<Request, Response>) {
+    this.#env = env
+    this.#options = options
+  }
+
+  /** `size` is what the request counts against `sizeMax`. Rejects if the handler throws. */
+  async run(request: Request, size: number): Promise<QueuedOutcome<Response>> {
+    if (this.#closed) return { kind: 'stopped' }
+    const { lengthMax, sizeMax, idleMs } = this.#options
+    if (this.#length >= lengthMax || (this.#length > 0 && this.#size + size > sizeMax)) {
+      return { kind: 'queue-full' }
+    }
+    this.#length += 1
+    this.#size += size
+    this.#idleTimer?.cancel()
+    try {
+      return await this.#enqueue(() => this.#execute(request))
+    } finally {
+      this.#length -= 1
+      this.#size -= size
+      if (this.#length === 0 && !this.#closed) {
+        this.#idleTimer = this.#env.timers.after(idleMs, () => {
+          void this.#enqueue(() => this.#stopThread())
+        })
+      }
+    }
+  }
+
+  /** Requests that are waiting or running end as `stopped`. */
+  async close(): Promise<void> {
+    this.#closed = true
+    this.#idleTimer?.cancel()
+    await this.#stopThread()
+    await this.#tail
+  }
+
+  #enqueue<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#tail.then(work)
+    this.#tail = Promise.allSettled([result]).then(() => undefined)
+    return result
+  }
+
+  async #execute(request: Request): Promise<QueuedOutcome<Response>> {
+    if (this.#thread === undefined && !this.#closed) {
+      const program = await this.#env.host.compute(this.#options.program)
+      if (!this.#closed) this.#thread = this.#env.workers.start(program, this.#options)
+    }
+    if (this.#thread === undefined) return { kind: 'stopped' }
+    const timeout = Promise.withResolvers<QueuedOutcome<Response>>()
+    const timer = this.#env.timers.after(this.#options.timeoutMs, () =>
+      timeout.resolve({ kind: 'timeout' }),
+    )
+    let outcome: QueuedOutcome<Response> | undefined
+    try {
+      outcome = await Promise.race([this.#thread.run(request), timeout.promise])
+      return outcome
+    } finally {
+      timer.cancel()
+      if (outcome?.kind !== 'done') await this.#stopThread()
+    }
+  }
+
+  async #stopThread(): Promise<void> {
+    const thread = this.#thread
+    this.#thread = undefined
+    await thread?.stop()
+  }
+}

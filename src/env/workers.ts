@@ -1,0 +1,36 @@
+// Worker threads as a port, for pure computations whose cost a client decides. A thread can be ended at any moment and has a heap of
+// its own, so such work can neither stall the event loop nor exhaust the node's memory. `WorkerQueue` adds a queue and timeouts.
+
+export type WorkerHandler<Request, Response> = (request: Request) => Promise<Response>
+
+/**
+ * The exports of a module that a thread runs. Reach that module only through `import()`: the bundler then gives it a file of its own
+ * that keeps these exports. The handler uses no port, and requests and responses must survive `structuredClone`.
+ */
+export interface WorkerProgram<Request, Response> {
+  readonly workerModuleUrl: string
+  /** Called once in each thread. */
+  loadWorkerHandler(): Promise<WorkerHandler<Request, Response>>
+}
+
+export type WorkerOutcome<Response> =
+  | { readonly kind: 'done'; readonly response: Response }
+  | { readonly kind: 'out-of-memory' | 'stopped' }
+
+export interface WorkerThread<Request, Response> {
+  /** One request at a time. Rejects if the handler throws. After any outcome but `done`, the thread accepts no more requests. */
+  run(request: Request): Promise<WorkerOutcome<Response>>
+  /** Interrupts a running request, whose outcome is then `stopped`. Idempotent. */
+  stop(): Promise<void>
+}
+
+export interface WorkerLimits {
+  readonly heapMegabytesMax: number
+}
+
+export interface Workers {
+  start<Request, Response>(
+    program: WorkerProgram<Request, Response>,
+    limits: WorkerLimits,
+  ): WorkerThread<Request, Response>
+}

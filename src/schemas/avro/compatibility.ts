@@ -1,0 +1,151 @@
+// Whether a reader's schema resolves a writer's (Avro specification, "Schema Resolution"). The verdicts and rule names are those of
+// Apache Avro's Java checker, with which test/compat/schemas compares them.
+
+import { StepBudget } from '../errors.ts'
+import { SCHEMA_LIMITS } from '../limits.ts'
+import type { SchemaDifference } from '../schema.ts'
+import {
+  type AvroEnum,
+  type AvroNamed,
+  type AvroRecord,
+  type AvroType,
+  avroTypeName,
+  type AvroUnion,
+  isAvroNamed,
+} from './types.ts'
+
+/** For each type of a reader, the other types that it can read. */
+const PROMOTIONS: Partial<Record<AvroType['kind'], readonly AvroType['kind'][]>> = {
+  long: ['int'],
+  float: ['int', 'long'],
+  double: ['int', 'long', 'float'],
+  bytes: ['string'],
+  string: ['bytes'],
+}
+
+export function avroDifferences(reader: AvroType, writer: AvroType): SchemaDifference[] {
+  const root = isAvroNamed(reader) ? reader.name : `(${reader.kind})`
+  return under(root, new Resolution().compare(reader, writer))
+}
+
+/** Paths are relative to the pair of types, so that a pair's result holds wherever the pair occurs. */
+type Differences = readonly SchemaDifference[]
+
+class Resolution {
+  readonly #budget = new StepBudget()
+  readonly #records = new Map<AvroRecord, Map<AvroRecord, Differences>>()
+
+  compare(reader: AvroType, writer: AvroType): Differences {
+    return this.#budget.descend(() => {
+      if (writer.kind === 'union') {
+        return capped(writer.branches.flatMap((branch) => this.compare(reader, branch)))
+      }
+      if (reader.kind === 'union') return this.#anyBranch(reader, writer)
+      if (reader.kind !== writer.kind) {
+        if (PROMOTIONS[reader.kind]?.includes(writer.kind)) return []
+        const description = `the reader's ${describe(reader)} cannot read the writer's ${describe(writer)}`
+        return [here('TYPE_MISMATCH', description)]
+      }
+      if ('element' in reader && 'element' in writer) {
+        const step = reader.kind === 'array' ? '[]' : '{}'
+        return under(step, this.compare(reader.element, writer.element))
+      }
+      return isAvroNamed(reader) && isAvroNamed(writer) ? this.#named(reader, writer) : []
+    })
+  }
+
+  #anyBranch(reader: AvroUnion, writer: AvroType): Differences {
+    let nearest: Differences | undefined
+    for (const branch of reader.branches) {
+      this.#budget.spend()
+      if (isAvroNamed(branch) && !(isAvroNamed(writer) && namesMatch(branch, writer))) continue
+      const differences = this.compare(branch, writer)
+      if (differences.length === 0) return []
+      if (branch.kind === writer.kind) nearest ??= differences
+    }
+    // What is wrong inside the corresponding branch tells the user more than that no branch matches.
+    const description = `the reader's union has no branch for the writer's ${describe(writer)}`
+    return nearest ?? [here('MISSING_UNION_BRANCH', description)]
+  }
+
+  #named(reader: AvroNamed, writer: AvroNamed): Differences {
+    this.#budget.spend(reader.aliases.length)
+    if (!namesMatch(reader, writer)) {
+      const description = `the reader's ${describe(reader)} has neither the name of the writer's ${describe(writer)} nor an alias for it`
+      return [here('NAME_MISMATCH', description)]
+    }
+    if (reader.kind === 'record' && writer.kind === 'record') return this.#record(reader, writer)
+    if (reader.kind === 'enum' && writer.kind === 'enum') return this.#symbols(reader, writer)
+    if (reader.kind === 'fixed' && writer.kind === 'fixed' && reader.size !== writer.size) {
+      const description = `the reader expects ${reader.size} bytes, and the writer writes ${writer.size}`
+      return [here('FIXED_SIZE_MISMATCH', description)]
+    }
+    return []
+  }
+
+  #symbols(reader: AvroEnum, writer: AvroEnum): Differences {
+    if (reader.default !== undefined) return []
+    this.#budget.spend(reader.symbols.length + writer.symbols.length)
+    const known = new Set(reader.symbols)
+    const missing = writer.symbols.filter((symbol) => !known.has(symbol))
+    if (missing.length === 0) return []
+    const description = `the reader's enum ${reader.name} has no default and lacks ${missing.join(', ')}`
+    return [here('MISSING_ENUM_SYMBOLS', description)]
+  }
+
+  #record(reader: AvroRecord, writer: AvroRecord): Differences {
+    const results = this.#records.get(reader) ?? new Map<AvroRecord, Differences>()
+    this.#records.set(reader, results)
+    const known = results.get(writer)
+    if (known !== undefined) return known
+    // A recursive pair is compatible unless something else in it is not.
+    results.set(writer, [])
+    const differences = this.#fields(reader, writer)
+    results.set(writer, differences)
+    return differences
+  }
+
+  #fields(reader: AvroRecord, writer: AvroRecord): Differences {
+    this.#budget.spend(reader.fields.length + writer.fields.length)
+    const written = new Map(writer.fields.map((field) => [field.name, field]))
+    const differences = reader.fields.flatMap((field) => {
+      const matches = [field.name, ...field.aliases].flatMap((name) => written.get(name) ?? [])
+      const [match, second] = new Set(matches)
+      const path = `.${field.name}`
+      if (match === undefined) {
+        if (field.default !== undefined) return []
+        const description =
+          "the reader's field has no default, and the writer does not have the field"
+        return [{ rule: 'READER_FIELD_MISSING_DEFAULT_VALUE', path, description }]
+      }
+      if (second === undefined) return under(path, this.compare(field.type, match.type))
+      const description = `the reader's field matches both ${match.name} and ${second.name} of the writer`
+      return [{ rule: 'AMBIGUOUS_FIELD_ALIAS', path, description }]
+    })
+    return capped(differences)
+  }
+}
+
+/** Namespaces may differ, but an alias must be the writer's full name. */
+function namesMatch(reader: AvroNamed, writer: AvroNamed): boolean {
+  return (
+    reader.name === writer.name ||
+    reader.aliases.some((alias) => alias.fullName === writer.fullName)
+  )
+}
+
+function describe(type: AvroType): string {
+  return isAvroNamed(type) ? `${type.kind} ${avroTypeName(type)}` : type.kind
+}
+
+function here(rule: string, description: string): SchemaDifference {
+  return { rule, path: '', description }
+}
+
+function under(step: string, differences: Differences): SchemaDifference[] {
+  return differences.map((difference) => ({ ...difference, path: step + difference.path }))
+}
+
+function capped(differences: Differences): Differences {
+  return differences.slice(0, SCHEMA_LIMITS.differencesMax)
+}

@@ -1,0 +1,48 @@
+// Whether a field's default has the field's type, as strictly as Apache Avro 1.12 checks it.
+
+import type { StepBudget } from '../errors.ts'
+import { exactInteger, type ExactJson, ExactNumber, ExactObject } from '../exact-json.ts'
+import type { AvroType } from './types.ts'
+
+export function isValidAvroDefault(
+  type: AvroType,
+  value: ExactJson | undefined,
+  budget: StepBudget,
+): boolean {
+  const valid = (inner: AvroType, item: ExactJson | undefined): boolean =>
+    budget.descend(() => isValidAvroDefault(inner, item, budget))
+  switch (type.kind) {
+    case 'null':
+      return value === null
+    case 'boolean':
+      return typeof value === 'boolean'
+    case 'int':
+    case 'long':
+      return exactInteger(value, type.kind === 'int' ? 32 : 64) !== undefined
+    case 'float':
+    case 'double':
+      if (typeof value !== 'string') return value instanceof ExactNumber
+      return value === 'NaN' || (value.trim() !== '' && !Number.isNaN(Number(value)))
+    case 'string':
+    case 'bytes':
+    case 'enum':
+    case 'fixed':
+      return typeof value === 'string'
+    case 'array':
+      return Array.isArray(value) && value.every((item) => valid(type.element, item))
+    case 'map':
+      return (
+        value instanceof ExactObject &&
+        [...value.values()].every((item) => valid(type.element, item))
+      )
+    case 'union':
+      return type.branches.some((branch) => valid(branch, value))
+    case 'record':
+      return (
+        value instanceof ExactObject &&
+        type.fields.every((field) =>
+          valid(field.type, value.has(field.name) ? value.get(field.name) : field.default),
+        )
+      )
+  }
+}

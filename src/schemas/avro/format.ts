@@ -1,0 +1,18 @@
+// Avro as a schema format.
+
+import type { SchemaFormat } from '../format.ts'
+import { avroDifferences } from './compatibility.ts'
+import { parseAvro } from './parse.ts'
+import { printAvro } from './print.ts'
+import type { AvroSchema } from './types.ts'
+
+export const avroFormat: SchemaFormat<AvroSchema> = {
+  parse: parseAvro,
+  canonical: (schema) => ({
+    text: printAvro(schema),
+    normalized: printAvro(schema, { normalize: true }),
+  }),
+  differences: ({ reader, writer }) => avroDifferences(reader.root, writer.root),
+  render: (schema, format) =>
+    format === 'resolved' ? printAvro(schema, { resolve: true }) : undefined,
+}

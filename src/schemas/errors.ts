@@ -1,0 +1,64 @@
+// The errors that parsers and checkers throw. `operations.ts` turns them into results.
+
+import { SCHEMA_LIMITS } from './limits.ts'
+
+/** A malformed schema, or one beyond a limit. */
+export class InvalidSchemaError extends Error {
+  readonly line: number | undefined
+  readonly column: number | undefined
+
+  constructor(reason: string, at?: { readonly text: string; readonly offset: number }) {
+    const before = at?.text.slice(0, at.offset)
+    const line = before?.split('\n').length
+    const column = before === undefined ? undefined : before.length - before.lastIndexOf('\n')
+    super(line === undefined ? reason : `line ${line}, column ${column}: ${reason}`)
+    this.line = line
+    this.column = column
+  }
+}
+
+export class TooComplexError extends Error {}
+
+/** Attributes the errors of `parse` to a referenced schema, whose lines are not those of the user's text. */
+export function inReference<T>(name: string, parse: () => T): T {
+  try {
+    return parse()
+  } catch (error) {
+    if (!(error instanceof InvalidSchemaError)) throw error
+    throw new InvalidSchemaError(`in the reference ${quoteExcerpt(name)}: ${error.message}`)
+  }
+}
+
+/** Users' text in a message: quoted, escaped and short. */
+export function quoteExcerpt(text: string): string {
+  return JSON.stringify(text.length > 100 ? `${text.slice(0, 100)}…` : text)
+}
+
+/** Named types and `$ref`s let a walk go deeper than the text is nested. This many levels fit the stack of any thread. */
+const WALK_DEPTH_MAX = 500
+
+/** Bounds the steps and the recursion of one walk over schemas. */
+export class StepBudget {
+  #steps = 0
+  #depth = 0
+
+  spend(steps = 1): void {
+    this.#steps += steps
+    if (this.#steps > SCHEMA_LIMITS.stepsMax) {
+      throw new TooComplexError(`it takes more than ${SCHEMA_LIMITS.stepsMax} steps`)
+    }
+  }
+
+  descend<T>(walk: () => T): T {
+    this.spend()
+    if (this.#depth >= WALK_DEPTH_MAX) {
+      throw new TooComplexError(`its types are nested more than ${WALK_DEPTH_MAX} levels deep`)
+    }
+    this.#depth += 1
+    try {
+      return walk()
+    } finally {
+      this.#depth -= 1
+    }
+  }
+}

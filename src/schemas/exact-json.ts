@@ -1,0 +1,188 @@
+// JSON for schemas and records. Unlike JSON.parse, it keeps every digit of a number, the order of all keys, and the position of each
+// member for error messages. Objects are Maps, so a key such as `__proto__` is an ordinary key.
+
+import { InvalidSchemaError, quoteExcerpt } from './errors.ts'
+import { SCHEMA_LIMITS } from './limits.ts'
+
+export class ExactNumber {
+  readonly text: string
+
+  constructor(text: string) {
+    this.text = text
+  }
+}
+
+export class ExactObject extends Map<string, ExactJson> {
+  /** Of the opening brace in the parsed text. */
+  offset = 0
+  #memberOffsets: Map<string, number> | undefined
+
+  /** Where the member's value starts, or the object if it has no such member. */
+  offsetOf(key: string): number {
+    return this.#memberOffsets?.get(key) ?? this.offset
+  }
+
+  setAt(key: string, value: ExactJson, offset: number): void {
+    this.set(key, value)
+    this.#memberOffsets ??= new Map()
+    this.#memberOffsets.set(key, offset)
+  }
+}
+
+export type ExactJson = null | boolean | string | ExactNumber | ExactJson[] | ExactObject
+
+const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y
+const ESCAPE = /\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})/y
+const LITERALS = [true, false, null] as const
+
+export function isJsonNumberText(text: string): boolean {
+  NUMBER.lastIndex = 0
+  return NUMBER.exec(text)?.[0] === text
+}
+
+/** Throws InvalidSchemaError. Of duplicate keys, the last value counts. */
+export function parseExactJson(text: string, options: { comments?: boolean } = {}): ExactJson {
+  return new JsonParser(text, options.comments ?? false).document()
+}
+
+class JsonParser {
+  readonly #text: string
+  readonly #comments: boolean
+  #at = 0
+
+  constructor(text: string, comments: boolean) {
+    this.#text = text
+    this.#comments = comments
+  }
+
+  document(): ExactJson {
+    const value = this.#value(0)
+    if (this.#peek() !== undefined) this.#expected('the end of the text')
+    return value
+  }
+
+  #value(depth: number): ExactJson {
+    const first = this.#peek()
+    if (first === '"') return this.#string()
+    if (first === '{' || first === '[') {
+      if (depth >= SCHEMA_LIMITS.depthMax) {
+        this.#fail(`nested more than ${SCHEMA_LIMITS.depthMax} levels deep`)
+      }
+      return first === '{' ? this.#object(depth + 1) : this.#array(depth + 1)
+    }
+    NUMBER.lastIndex = this.#at
+    const number = NUMBER.exec(this.#text)?.[0]
+    if (number !== undefined) {
+      this.#at += number.length
+      return new ExactNumber(number)
+    }
+    const literal = LITERALS.find((value) => this.#text.startsWith(String(value), this.#at))
+    if (literal === undefined) return this.#expected('a JSON value')
+    this.#at += String(literal).length
+    return literal
+  }
+
+  #object(depth: number): ExactObject {
+    const object = new ExactObject()
+    object.offset = this.#at++
+    if (this.#accept('}')) return object
+    do {
+      if (this.#peek() !== '"') this.#expected('a key in double quotes')
+      const key = this.#string()
+      if (!this.#accept(':')) this.#expected('":"')
+      this.#peek()
+      const offset = this.#at
+      object.setAt(key, this.#value(depth), offset)
+    } while (this.#accept(','))
+    if (!this.#accept('}')) this.#expected('"," or "}"')
+    return object
+  }
+
+  #array(depth: number): ExactJson[] {
+    const array: ExactJson[] = []
+    this.#at += 1
+    if (this.#accept(']')) return array
+    do array.push(this.#value(depth))
+    while (this.#accept(','))
+    if (!this.#accept(']')) this.#expected('"," or "]"')
+    return array
+  }
+
+  #string(): string {
+    const start = this.#at++
+    for (let char = this.#text[this.#at]; char !== '"'; char = this.#text[this.#at]) {
+      if (char === undefined || char < ' ') this.#expected('the closing quote of a string')
+      if (char === '\\') {
+        ESCAPE.lastIndex = this.#at
+        if (!ESCAPE.test(this.#text)) this.#fail('invalid escape sequence in a string')
+        this.#at = ESCAPE.lastIndex
+      } else this.#at += 1
+    }
+    return JSON.parse(this.#text.slice(start, ++this.#at)) as string
+  }
+
+  #accept(char: string): boolean {
+    if (this.#peek() !== char) return false
+    this.#at += 1
+    return true
+  }
+
+  /** Skips whitespace and comments. */
+  #peek(): string | undefined {
+    for (;;) {
+      const char = this.#text[this.#at]
+      if (char === ' ' || char === '\n' || char === '\r' || char === '\t') this.#at += 1
+      else if (char !== '/' || !this.#comments) return char
+      else if (this.#text[this.#at + 1] === '/') {
+        const end = this.#text.indexOf('\n', this.#at)
+        this.#at = end < 0 ? this.#text.length : end
+      } else if (this.#text[this.#at + 1] === '*') {
+        const end = this.#text.indexOf('*/', this.#at + 2)
+        if (end < 0) this.#fail('the comment is not closed')
+        this.#at = end + 2
+      } else return char
+    }
+  }
+
+  #expected(what: string): never {
+    const char = this.#text[this.#at]
+    const found = char === undefined ? 'the end of the text' : quoteExcerpt(char)
+    return this.#fail(`expected ${what}, found ${found}`)
+  }
+
+  #fail(reason: string): never {
+    throw new InvalidSchemaError(reason, { text: this.#text, offset: this.#at })
+  }
+}
+
+/** Without whitespace. */
+export function printExactJson(value: ExactJson, sortKeys = false): string {
+  if (value instanceof ExactNumber) return value.text
+  if (Array.isArray(value)) return `[${value.map((item) => printExactJson(item, sortKeys)).join()}]`
+  if (!(value instanceof ExactObject)) return JSON.stringify(value)
+  const members = (sortKeys ? sortedByKey(value) : [...value]).map(
+    ([key, member]) => `${JSON.stringify(key)}:${printExactJson(member, sortKeys)}`,
+  )
+  return `{${members.join()}}`
+}
+
+export function sortedByKey<T>(entries: Iterable<[string, T]>): [string, T][] {
+  return [...entries].sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0))
+}
+
+/** For libraries. Objects have no prototype, and numbers are rounded to doubles. */
+export function toPlainJson(value: ExactJson): unknown {
+  if (value instanceof ExactNumber) return Number(value.text)
+  if (Array.isArray(value)) return value.map(toPlainJson)
+  if (!(value instanceof ExactObject)) return value
+  const object = Object.create(null) as Record<string, unknown>
+  for (const [key, member] of value) object[key] = toPlainJson(member)
+  return object
+}
+
+/** The value of an integer literal that fits in `bits` signed bits. */
+export function exactInteger(value: ExactJson | undefined, bits: number): bigint | undefined {
+  if (!(value instanceof ExactNumber) || !/^-?\d{1,20}$/.test(value.text)) return undefined
+  const integer = BigInt(value.text)
+  return BigInt.asIntN(bits, integer) === integer ? integer : undefined
+}

@@ -1,0 +1,42 @@
+// Avro, Protobuf and JSON Schema for the registry. All parsing and comparing happens in a worker thread.
+
+import { SCHEMA_LIMITS } from './limits.ts'
+import type { CompatibilityCheck, Incompatibility, SchemaFormats, SchemaResult } from './schema.ts'
+import { schemaCharacters, type SchemaEnv, SchemaWorker } from './worker.ts'
+
+/** Starts nothing until the first call. */
+export function schemaFormats(env: SchemaEnv): SchemaFormats {
+  const worker = new SchemaWorker(env)
+  return {
+    parse: (schema, options = {}) =>
+      worker.run({ job: 'parse', schema, options }, schema, schemaCharacters(schema)),
+    check: (check) => checkInBatches(worker, check),
+    render: (schema, format, fileName = 'default') =>
+      worker.run({ job: 'render', schema, format, fileName }, schema, schemaCharacters(schema)),
+    close: () => worker.close(),
+  }
+}
+
+/** A job is copied to the thread on the event loop, so a long history goes in batches, between which other jobs can run. */
+async function checkInBatches(
+  worker: SchemaWorker,
+  check: CompatibilityCheck,
+): Promise<SchemaResult<readonly Incompatibility[]>> {
+  const { schema, level } = check
+  const pending =
+    level === 'NONE' ? [] : check.earlier.slice(level.endsWith('_TRANSITIVE') ? 0 : -1)
+  while (pending.length > 0) {
+    let start = pending.length
+    let size = 0
+    while (start > 0 && size < SCHEMA_LIMITS.textBytesMax) {
+      size += schemaCharacters(pending[--start]?.schema ?? schema)
+    }
+    const result = await worker.run<Incompatibility[]>(
+      { job: 'check', check: { ...check, earlier: pending.splice(start) } },
+      schema,
+      size + schemaCharacters(schema),
+    )
+    if (!result.ok || result.value.length > 0) return result
+  }
+  return { ok: true, value: [] }
+}

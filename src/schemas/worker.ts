@@ -1,0 +1,69 @@
+// The main thread's side of a schema worker thread: checks sizes, queues jobs, and words the ways in which a job can fail.
+
+import type { Env } from '../env/env.ts'
+import { WorkerQueue } from '../env/worker-queue.ts'
+import { SCHEMA_LIMITS } from './limits.ts'
+import type { SchemaProblem, SchemaResult, SchemaSource } from './schema.ts'
+import type { SchemaJob } from './worker-program.ts'
+
+export type SchemaEnv = Pick<Env, 'workers' | 'timers' | 'host'>
+
+const PROBLEMS = {
+  timeout: {
+    kind: 'exhausted',
+    message: `the schema is too complex: it takes more than ${SCHEMA_LIMITS.timeoutMs} ms`,
+  },
+  'out-of-memory': {
+    kind: 'exhausted',
+    message: `the schema is too complex: it takes more than ${SCHEMA_LIMITS.heapMegabytesMax} MB`,
+  },
+  'queue-full': {
+    kind: 'busy',
+    message: 'too many schemas are waiting to be processed; retry later',
+  },
+  stopped: { kind: 'busy', message: 'the node is stopping; retry on another node' },
+} as const satisfies Record<string, SchemaProblem>
+
+export class SchemaWorker {
+  readonly #queue: WorkerQueue<SchemaJob, SchemaResult<unknown>>
+
+  constructor(env: SchemaEnv) {
+    this.#queue = new WorkerQueue(env, {
+      program: () => import('./worker-program.ts'),
+      heapMegabytesMax: SCHEMA_LIMITS.heapMegabytesMax,
+      timeoutMs: SCHEMA_LIMITS.timeoutMs,
+      idleMs: SCHEMA_LIMITS.idleMs,
+      lengthMax: SCHEMA_LIMITS.queueLengthMax,
+      sizeMax: SCHEMA_LIMITS.queueCharactersMax,
+    })
+  }
+
+  /** `size` is the job's weight in the queue. The caller names the type that the job returns. */
+  async run<T>(job: SchemaJob, schema: SchemaSource, size: number): Promise<SchemaResult<T>> {
+    const message = exceededSchemaLimit(schema)
+    if (message !== undefined) return { ok: false, problem: { kind: 'invalid', message } }
+    const outcome = await this.#queue.run(job, size)
+    if (outcome.kind !== 'done') return { ok: false, problem: PROBLEMS[outcome.kind] }
+    return outcome.response as SchemaResult<T>
+  }
+
+  close(): Promise<void> {
+    return this.#queue.close()
+  }
+}
+
+export function schemaCharacters({ text, references }: SchemaSource): number {
+  return references.reduce((sum, reference) => sum + reference.text.length, text.length)
+}
+
+function exceededSchemaLimit({ text, references }: SchemaSource): string | undefined {
+  const { textBytesMax, referencesMax, closureBytesMax } = SCHEMA_LIMITS
+  const bytes = Buffer.byteLength(text)
+  if (bytes > textBytesMax) return `the schema has ${bytes} bytes; the limit is ${textBytesMax}`
+  if (references.length > referencesMax) {
+    return `the schema has ${references.length} direct and indirect references; the limit is ${referencesMax}`
+  }
+  const total = references.reduce((sum, each) => sum + Buffer.byteLength(each.text), bytes)
+  if (total <= closureBytesMax) return undefined
+  return `the schema and its references have ${total} bytes; the limit is ${closureBytesMax}`
+}
