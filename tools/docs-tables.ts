@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { anomalyMeanings } from '../src/chaos/report/anomaly-meanings.ts'
 import { scenarios } from '../verify/cluster/scenarios.ts'
+import { membershipVariants } from '../verify/model/membership/variants.ts'
 import { variants } from '../verify/model/replication/variants.ts'
 import { transactionVariants } from '../verify/model/transactions/variants.ts'
 import { problemMeanings } from '../verify/sim/problems.ts'
@@ -18,6 +19,15 @@ const meanings = (of: Readonly<Record<string, string>>): string =>
 
 const tables: Readonly<Record<string, () => string>> = {
   anomalies: () => meanings(anomalyMeanings),
+  membership: () =>
+    markdownTable(
+      ['variant', 'what is done instead of the rule', 'violates'],
+      membershipVariants.map(({ name, breaks, violates }) => [
+        `\`${name}\``,
+        breaks,
+        `\`${violates}\``,
+      ]),
+    ),
   problems: () => meanings(problemMeanings),
   scenarios: () =>
     markdownTable(

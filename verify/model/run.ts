@@ -1,18 +1,19 @@
-// Checks the TLA+ specifications of replication and of transactions with TLC. Under the sound rules no behaviour within the bounds may
-// violate an invariant. With one rule broken at a time, TLC must find a violation.
+// Checks the TLA+ specifications of replication, voter changes and transactions with TLC. Under the sound rules no behaviour within the
+// bounds may violate an invariant. With one rule broken at a time, TLC must find a violation.
 //
-//   node verify/model/run.ts [--model replication|transactions] [--large] [--only sound|variants] [--variant NAME]
+//   node verify/model/run.ts [--model replication|membership|transactions] [--large] [--only sound|variants] [--variant NAME]
 //
 // --large takes larger bounds for the sound rules (hours). --variant runs one broken rule and prints the behaviour found.
 // The exit code is 0 only if the sound rules hold and every broken rule is found.
 
 import { commandLine } from '../../tools/command-line.ts'
+import { membershipModel } from './membership/model.ts'
 import type { BrokenCheck, Check, Model } from './model.ts'
 import { replicationModel } from './replication/model.ts'
 import { type Outcome, provideTlc, runTlc } from './tlc.ts'
 import { transactionsModel } from './transactions/model.ts'
 
-const MODELS = [replicationModel, transactionsModel]
+const MODELS = [replicationModel, membershipModel, transactionsModel]
 
 const { values: options } = commandLine(import.meta.filename, {
   options: {

@@ -1,0 +1,242 @@
+// The bounds under which Membership.tla is checked, and the rules that are broken one at a time.
+
+import { elected, type Step, step, stored, won } from './steps.ts'
+
+export interface MembershipBounds {
+  /** Voters and learners, a letter each. */
+  readonly nodes: string
+  readonly initial: string
+  /** The voters may change to every set of these sizes. */
+  readonly targetSizes: readonly number[]
+  readonly epochs: number
+  readonly records?: number
+  readonly damages?: number
+  /** Whether votes are separate steps, and several leaders are active at once. */
+  readonly concurrent?: boolean
+  readonly resets?: boolean
+  readonly deletes?: boolean
+  /** The search begins after these steps. */
+  readonly script?: readonly Step[]
+}
+
+export interface MembershipVariant {
+  readonly name: string
+  /** What is done instead of the rule. */
+  readonly breaks: string
+  /** The invariant that TLC must find violated. */
+  readonly violates: 'NoCommitLost' | 'OneLeaderPerEpoch' | 'Electable'
+  readonly bounds: MembershipBounds
+}
+
+const four: MembershipBounds = { nodes: 'abcd', initial: 'abc', targetSizes: [3], epochs: 4 }
+const five: MembershipBounds = { ...four, nodes: 'abcde' }
+const concurrent: MembershipBounds = { ...four, concurrent: true }
+
+/** Epoch 1 is joint and committed, and b lacks it. */
+const joint = [...won('a', 1, 'b', 'abc>abd'), ...stored('acd', 1)]
+/** Then epoch 2 is committed without c. */
+const removed = [...joint, ...won('a', 2, 'cd', 'abd'), ...stored('ad', 2)]
+
+export const soundMembershipBounds: readonly MembershipBounds[] = [
+  { ...four, epochs: 3 },
+  { ...four, epochs: 3, resets: true, deletes: true },
+  { ...concurrent, epochs: 2 },
+]
+
+/** Checked with `--large`. */
+export const largeMembershipBounds: readonly MembershipBounds[] = [
+  four,
+  { ...four, epochs: 3, records: 1 },
+  { ...five, epochs: 2, resets: true, deletes: true },
+  { nodes: 'abc', initial: 'a', targetSizes: [1, 2, 3], epochs: 3, resets: true, deletes: true },
+  { ...concurrent, epochs: 3, deletes: true, script: removed },
+  { ...concurrent, epochs: 2, damages: 1, script: [...joint, step('Commit', 1, 0)] },
+]
+
+/** At the sequential level: c is replaced by d in epochs 1 and 2, and comes back in epoch 3. */
+const readded = [
+  ...[elected('a', 'abc>abd'), ...stored('abc', 1), elected('a', 'abd'), ...stored('abd', 2)],
+  ...[elected('a', 'abd>abc'), ...stored('abd', 3), elected('a', 'abc')],
+]
+
+/** In a joint epoch of five voters, b votes for `candidate`, forgets that, and is healed without it. */
+function healedWithout(candidate: 'e' | 'f'): MembershipBounds {
+  const asked = candidate === 'e' ? 'cdf' : 'cde'
+  const script = [
+    ...[...won('a', 1, 'bc', 'abcde>abcdf'), ...stored('acdef', 1), step('Commit', 1, 0)],
+    ...[step('Vote', 'b', candidate, 2), step('Damage', 'b'), step('Meet', 1, 'b')],
+    ...asked.split('').map((voter) => step('Confirm', 1, 'b', voter)),
+    ...[...stored('b', 1), step('Heal', 1, 'b'), step('Produce', 1), ...stored('abc', 1, 1)],
+  ]
+  const six = { nodes: 'abcdef', initial: 'abcde', targetSizes: [5] }
+  return { ...concurrent, ...six, epochs: 2, records: 1, damages: 1, script }
+}
+
+const variant =
+  (violates: MembershipVariant['violates']) =>
+  (name: string, breaks: string, bounds = four): MembershipVariant => {
+    return { name, breaks, violates, bounds }
+  }
+const loses = variant('NoCommitLost')
+const splits = variant('OneLeaderPerEpoch')
+const blocks = variant('Electable')
+
+/** Sequential searches that begin with a change from abc to abd. */
+const changing = (epochs: number, ...steps: Step[][]): MembershipBounds => {
+  return { ...four, epochs, script: [elected('a', 'abc>abd'), ...steps.flat()] }
+}
+const jointWithRecord = {
+  ...changing(3, [step('Produce', 1)], stored('a', 1, 1), stored('bd', 1)),
+  records: 1,
+}
+const finalOnlyOnD = changing(4, stored('ab', 1), [elected('a', 'abd')], stored('d', 2))
+const changedWith = (holders: string): MembershipBounds =>
+  changing(3, stored(holders, 1), [elected('a', 'abd')], stored('ad', 2))
+const two = { ...four, epochs: 2 }
+
+export const membershipVariants: readonly MembershipVariant[] = [
+  loses(
+    'configuration-once-committed',
+    'a replica uses a configuration only once it knows that the epoch start is committed',
+    jointWithRecord,
+  ),
+  loses(
+    'install-without-configuration',
+    'a replica whose log start has passed the last epoch start uses the initial voters',
+    jointWithRecord,
+  ),
+  loses(
+    'elected-by-old-set',
+    'a majority of the old voters elects in a joint epoch',
+    changing(3, stored('ab', 1)),
+  ),
+  loses(
+    'elected-by-new-set',
+    'a majority of the new voters elects in a joint epoch',
+    changing(3, stored('d', 1)),
+  ),
+  loses('elected-by-union', 'a majority of both sets taken together elects', {
+    ...five,
+    epochs: 3,
+    script: [elected('b', 'abc>cde'), ...stored('e', 1), elected('c', 'abc')],
+  }),
+  loses('committed-by-old-set', 'a majority of the old voters commits in a joint epoch', {
+    ...finalOnlyOnD,
+    script: [...finalOnlyOnD.script!, elected('a', 'abc>abd')],
+  }),
+  loses('committed-by-new-set', 'a majority of the new voters commits in a joint epoch', two),
+  loses('committed-by-union', 'a majority of both sets taken together commits', {
+    ...five,
+    epochs: 2,
+    script: [elected('a', 'abc>ade')],
+  }),
+  loses(
+    'learner-counts-itself',
+    'a replica that is in neither set campaigns and counts its own vote',
+    two,
+  ),
+  blocks('only-members-vote', 'a replica votes only if its own configuration names it', two),
+  splits('learner-campaigns', 'a replica that is in neither set campaigns', {
+    ...concurrent,
+    epochs: 2,
+    damages: 1,
+    script: [
+      ...[...won('b', 1, 'c', 'abc'), ...stored('abc', 1), step('Commit', 1, 0), ...stored('d', 1)],
+      ...[step('Vote', 'c', 'd', 2), step('Damage', 'c'), step('Meet', 1, 'c')],
+      ...[step('Confirm', 1, 'c', 'a'), ...stored('c', 1), step('Heal', 1, 'c')],
+    ],
+  }),
+  loses('no-joint-epoch', 'the new voters directly follow the old ones', two),
+  blocks(
+    'change-before-epoch-commits',
+    'a change begins before the last epoch start is committed',
+    changing(3, stored('a', 1), [elected('b', 'abc')]),
+  ),
+  loses(
+    'finish-before-joint-commits',
+    'the new voters take over before a joint epoch start is committed, as when offsets are compared',
+    changing(3, stored('d', 1)),
+  ),
+  loses(
+    'earlier-equal-pair-counts',
+    'the joint epoch of an earlier, equal change counts as committed',
+    {
+      ...four,
+      epochs: 7,
+      script: [...readded, ...stored('abc', 4), elected('a', 'abc>abd'), ...stored('a', 5)],
+    },
+  ),
+  loses(
+    'joint-goes-back',
+    'a change is cancelled by going back from the joint epoch to the old voters',
+    finalOnlyOnD,
+  ),
+  blocks(
+    'removed-voter-finishes',
+    'a leader that is not among the new voters begins their epoch',
+    two,
+  ),
+  blocks(
+    'learner-gets-uncommitted',
+    'a replica that is in neither set is sent uncommitted entries',
+    two,
+  ),
+  loses('reset-without-floor', 'a log reset sets no floor', {
+    ...changedWith('abd'),
+    resets: true,
+  }),
+  loses('campaign-below-floor', 'a replica campaigns although its log ends below its floor', {
+    ...changedWith('abd'),
+    resets: true,
+  }),
+  blocks(
+    'delete-in-joint-epoch',
+    'a removed replica deletes its data once the joint epoch is committed',
+    {
+      ...two,
+      deletes: true,
+    },
+  ),
+  loses('delete-despite-later-epoch', 'a replica that was added again obeys its earlier removal', {
+    ...four,
+    epochs: 5,
+    deletes: true,
+    script: readded,
+  }),
+  loses('tombstone-without-floor', 'a deleted replica is created again without a floor', {
+    ...changedWith('acd'),
+    deletes: true,
+  }),
+  loses('tombstone-without-term', 'a deleted replica is created again in term 0', {
+    ...concurrent,
+    epochs: 3,
+    deletes: true,
+    script: [
+      ...[...won('a', 1, 'b', 'abc'), ...won('b', 2, 'c', 'abc>abd'), ...stored('bcd', 2)],
+      ...[...won('b', 3, 'cd', 'abd'), ...stored('bd', 3)],
+    ],
+  }),
+  splits(
+    'tombstone-without-vote',
+    'a deleted replica that is created again may vote in its last term',
+    {
+      ...concurrent,
+      epochs: 5,
+      deletes: true,
+      script: [
+        ...[...removed, ...won('a', 3, 'd', 'abd>abc'), ...stored('abd', 3)],
+        ...[...won('a', 4, 'b', 'abc'), ...stored('ab', 4), ...won('a', 5, 'c', 'abc')],
+      ],
+    },
+  ),
+  loses(
+    'heal-asks-new-set',
+    'a suspect is healed in a joint epoch once the new voters have confirmed the term',
+    healedWithout('e'),
+  ),
+  loses(
+    'heal-asks-old-set',
+    'a suspect is healed in a joint epoch once the old voters have confirmed the term',
+    healedWithout('f'),
+  ),
+]
