@@ -5,10 +5,16 @@
 import { assert } from './assert.ts'
 import { asLeaderEpoch, asOffset, type LeaderEpoch, type Offset } from './brand.ts'
 import type { Position } from './position.ts'
+import type { VoterSet } from './voter-set.ts'
 
 export interface EpochStart {
   readonly epoch: LeaderEpoch
   readonly start: Offset
+  /**
+   * The configuration of the epoch (law R7). A start without one inherits that of the start before it, and ultimately the group's
+   * initial voters. In an `EpochTable`, every start from the first change of voters on has it, so any slice of the table is complete.
+   */
+  readonly voters?: VoterSet
 }
 
 export const NO_EPOCH = asLeaderEpoch(-1)
@@ -41,7 +47,8 @@ export class EpochTable {
       last === undefined || entry.start >= last.start,
       () => `epoch start ${entry.start} after ${last?.start}`,
     )
-    this.#entries.push(entry)
+    const inherited = entry.voters === undefined ? last?.voters : undefined
+    this.#entries.push(inherited === undefined ? entry : { ...entry, voters: inherited })
   }
 
   /** Removes the starts of epochs above the position's; its own and older ones stay, even those at its offset. */

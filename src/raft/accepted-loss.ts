@@ -5,6 +5,7 @@
 import type { LeaderEpoch, NodeId, Offset } from '../base/brand.ts'
 import { nextEra } from '../base/era.ts'
 import { comparePositions, type Position } from '../base/position.ts'
+import { majorityOf } from '../base/voter-set.ts'
 import type { RaftEvent } from './events.ts'
 import type { BatchRef } from './messages.ts'
 import type { Raft } from './raft.ts'
@@ -37,7 +38,7 @@ export type Verdict =
    */
   | { readonly kind: 'unheard'; readonly nodes: readonly NodeId[]; readonly enough: boolean }
 
-type Core = Pick<Raft, 'self' | 'term' | 'suspect' | 'leader' | 'end' | 'logStart'>
+type Core = Pick<Raft, 'self' | 'term' | 'suspect' | 'leader' | 'end' | 'logStart' | 'floor'>
 
 /** Of the replica's log. */
 export interface StoredShape {
@@ -52,8 +53,9 @@ export function lossStateOf(core: Core, stored: StoredShape): ReplicaState {
   return { term, suspect, led: leader !== undefined, end: left, torso }
 }
 
-const isTorso = ({ end }: Core, { tombstonesRemovedBelow }: StoredShape): boolean =>
-  end.offset < tombstonesRemovedBelow
+/** A replica below its floor is one too: it would refuse its vote to every log that is left. */
+const isTorso = ({ end, floor }: Core, { tombstonesRemovedBelow }: StoredShape): boolean =>
+  end.offset < tombstonesRemovedBelow || (floor !== undefined && comparePositions(end, floor) < 0)
 
 /**
  * What the replica is to be told; nothing: it must not be taken for whole (any more). A torso goes first, and leaves a suspect: then
@@ -82,7 +84,7 @@ export function judgeLoss(voters: ReadonlyMap<NodeId, ReplicaState | undefined>)
   }
   if (heard.some(([, { led }]) => led)) return { kind: 'led' }
   const suspects = heard.filter(([, { suspect }]) => suspect)
-  const majority = Math.floor(voters.size / 2) + 1
+  const majority = majorityOf(voters.size)
   const missing = majority - (heard.length - suspects.length)
   if (missing <= 0) return { kind: 'electable' }
   if (unheard.length > 0) {

@@ -14,6 +14,11 @@ export interface HardState {
   readonly votedFor: NodeId | undefined
   /** Law R5: this replica may have lost position, term or vote. */
   readonly suspect: boolean
+  /**
+   * Law R7: this replica neither votes for a candidate whose log ends below the floor, nor campaigns below it. It is set when the replica
+   * discards entries that may have held a newer configuration than the one its log ends with.
+   */
+  readonly floor?: Position
 }
 
 /** Nothing at all: before the first epoch of a log that starts at 0. */

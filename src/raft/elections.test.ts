@@ -7,6 +7,7 @@ import { Raft } from './raft.ts'
 import { Cluster } from './testing/cluster.ts'
 import { StoredReplica } from './testing/disk-model.ts'
 import { NO_VOTE, TIMING } from './testing/test-node.ts'
+import { directoryOf, firstVoters } from './testing/voters.ts'
 import { crashSeen, deliverAll, lead, ledByFirst } from './testing/scripts.ts'
 
 const three = (): Cluster => ledByFirst(new Cluster({ voters: 3 }))
@@ -70,7 +71,12 @@ test('the first voter of a new group leads it, though its replica comes last; wh
 test('in a new group who comes first is waited for only while its node is up and may lead', () => {
   const newReplica = (mayLead: boolean): Raft =>
     new Raft({
-      ...{ self: asNodeId(2), voters: [1, 2, 3].map(asNodeId), hardState: NO_VOTE },
+      ...{
+        self: asNodeId(2),
+        directoryId: directoryOf(2),
+        voters: firstVoters(3),
+        hardState: NO_VOTE,
+      },
       log: new StoredReplica(NO_VOTE),
       ...{ timing: TIMING, random: () => 0.5, mayLead: () => mayLead, nowMs: 0 },
     })

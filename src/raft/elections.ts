@@ -2,7 +2,7 @@
 // vote are durable. Logs compare by their accepted ends, synced or not: an acknowledgement is never ahead of them.
 
 import { asLeaderEpoch, type NodeId, type Offset } from '../base/brand.ts'
-import { comparePositions } from '../base/position.ts'
+import { comparePositions, type Position } from '../base/position.ts'
 import type { BatchRef, PreVoteRequest, VoteGrant, VoteRequest } from './messages.ts'
 import type { Replica } from './replica.ts'
 
@@ -43,7 +43,7 @@ export class Elections<B extends BatchRef> {
   }
 
   get won(): boolean {
-    return this.#replica.isMajority(this.#votes.size)
+    return this.#replica.voters.hasQuorum((voter) => this.#votes.has(voter))
   }
 
   /** What was not said in the last term is not said any more. */
@@ -57,7 +57,7 @@ export class Elections<B extends BatchRef> {
 
   beginPreVote(): void {
     this.#votes = new Set([this.#replica.self])
-    for (const voter of this.#replica.voters) this.askPreVote(voter)
+    for (const voter of this.#replica.voters.nodes) this.askPreVote(voter)
   }
 
   askPreVote(voter: NodeId): void {
@@ -89,7 +89,7 @@ export class Elections<B extends BatchRef> {
     const { self, voters, term, durability } = this.#replica
     if (!durability.hasVoted(term, self)) return false
     this.#requested = true
-    for (const voter of voters) this.askVote(voter)
+    for (const voter of voters.nodes) this.askVote(voter)
     this.#votes.add(self)
     return true
   }
@@ -114,9 +114,8 @@ export class Elections<B extends BatchRef> {
 
   /** Changes nothing here. Law R8: who has a leader wants no other. */
   answerPreVote(from: NodeId, message: PreVoteRequest, hasLeader: boolean): void {
-    const { term, suspect, log, out } = this.#replica
-    const granted =
-      message.term > term && !hasLeader && !suspect && comparePositions(message.end, log.end) >= 0
+    const { term, suspect, out } = this.#replica
+    const granted = message.term > term && !hasLeader && !suspect && this.#isUpToDate(message.end)
     out.send(from, { kind: 'pre-vote-reply', term, forTerm: message.term, granted })
   }
 
@@ -125,10 +124,10 @@ export class Elections<B extends BatchRef> {
    * a vote would be wasted. True: granted, and said as soon as it is durable.
    */
   answerVote(from: NodeId, message: VoteRequest, hasLeader: boolean): boolean {
-    const { hardState, suspect, term, log, out } = this.#replica
+    const { hardState, suspect, term, out } = this.#replica
     const { votedFor } = hardState
     const free = votedFor === undefined || votedFor === from
-    const upToDate = comparePositions(message.end, log.end) >= 0
+    const upToDate = this.#isUpToDate(message.end)
     if (message.term < term || suspect || hasLeader || !free || !upToDate) {
       out.send(from, { kind: 'vote-refusal', term })
       return false
@@ -137,6 +136,11 @@ export class Elections<B extends BatchRef> {
     this.#grant = { to: from, candidacy: message.candidacy }
     this.sayGrant()
     return true
+  }
+
+  /** Law R7: a replica votes by the log end alone, even if its own configuration names neither the candidate nor itself. */
+  #isUpToDate(end: Position): boolean {
+    return comparePositions(end, this.#replica.log.end) >= 0 && !this.#replica.isBelowFloor(end)
   }
 
   /** True: it has left. */

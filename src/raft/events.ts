@@ -4,6 +4,8 @@
 import type { LeaderEpoch, LocalStart, NodeId, Offset } from '../base/brand.ts'
 import type { EpochStart } from '../base/epoch-table.ts'
 import type { Position } from '../base/position.ts'
+import type { Voter } from '../base/voter.ts'
+import type { VoterSet } from '../base/voter-set.ts'
 import type { HardState, Promised } from './durability.ts'
 import type { BatchRef, FreeMessage, Message } from './messages.ts'
 
@@ -35,7 +37,7 @@ export type RaftEvent<B extends BatchRef> =
     }
   /** The leader's node is no longer supported, or no longer lists this group (law R8). */
   | { readonly kind: 'leader-unsupported'; readonly nowMs: number }
-  /** A node of this group can be reached again: who has no leader asks at once. */
+  /** A node can be reached again. Any node of the cluster may become a voter, so the driver reports them all. */
   | { readonly kind: 'peer-up'; readonly peer: NodeId; readonly nowMs: number }
   /** What was on its way to the node is lost. */
   | { readonly kind: 'peer-down'; readonly peer: NodeId; readonly nowMs: number }
@@ -58,6 +60,10 @@ export type RaftEvent<B extends BatchRef> =
    * it may have voted.
    */
   | { readonly kind: 'accept-loss'; readonly term: LeaderEpoch; readonly nowMs: number }
+  /** The replicas outside the configuration that are sent committed entries whenever this one leads. Voters in the list are ignored. */
+  | { readonly kind: 'learners'; readonly nodes: readonly NodeId[] }
+  /** Begin a change of voters (law R7). It is ignored unless `canChangeVoters`, and may be called off; the driver then repeats it. */
+  | { readonly kind: 'change-voters'; readonly to: readonly Voter[]; readonly nowMs: number }
   /** Leader only, at most the commit: delete what lies below. */
   | { readonly kind: 'advance-log-start'; readonly offset: Offset }
 
@@ -73,7 +79,7 @@ export interface InstallPoint {
 /** Changes of the local log, in order. */
 export type LogOp<B extends BatchRef> =
   | { readonly kind: 'truncate'; readonly to: Position }
-  | { readonly kind: 'start-epoch'; readonly epoch: LeaderEpoch }
+  | { readonly kind: 'start-epoch'; readonly epoch: LeaderEpoch; readonly voters?: VoterSet }
   | { readonly kind: 'append'; readonly batches: readonly B[] }
   | ({ readonly kind: 'install' } & InstallPoint)
   | { readonly kind: 'advance-log-start'; readonly offset: Offset }
@@ -90,8 +96,10 @@ export interface Effects<B extends BatchRef> {
   readonly send: readonly Outgoing<B>[]
   /** The commit moved to here. */
   readonly committed: Position | undefined
-  /** Role, term, leader or `established` changed. */
+  /** Role, term, leader or `established` changed, or a change of voters was called off. */
   readonly roleChanged: boolean
+  /** The log ends with another configuration than before this step. */
+  readonly votersChanged: boolean
   /** A leader may have something for its followers: ask `nextFor`. */
   readonly replicate: boolean
 }

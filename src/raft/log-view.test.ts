@@ -6,6 +6,7 @@ import { asOffset } from '../base/brand.ts'
 import { EpochTable, type EpochStart } from '../base/epoch-table.ts'
 import type { Position } from '../base/position.ts'
 import { LogView } from './log-view.ts'
+import { firstVoters } from './testing/voters.ts'
 import type { BatchRef } from './messages.ts'
 import { at, term } from './testing/single.ts'
 
@@ -16,11 +17,14 @@ const start = (epoch: number, offset: number): EpochStart => ({
 
 /** Epoch 1 from 0 to 6; epoch 2 got no data; epoch 4 from 6 to 9. */
 const logView = (logStart = 0): LogView<BatchRef> =>
-  new LogView({
-    logStart: asOffset(logStart),
-    end: at(4, 9),
-    epochs: new EpochTable([start(1, 0), start(2, 6), start(4, 6)]),
-  })
+  new LogView(
+    {
+      logStart: asOffset(logStart),
+      end: at(4, 9),
+      epochs: new EpochTable([start(1, 0), start(2, 6), start(4, 6)]),
+    },
+    firstVoters(3),
+  )
 
 test('R1: a log holds a position if it has the epoch and that reaches there', () => {
   const log = logView()

@@ -6,6 +6,7 @@ import { assert } from '../base/assert.ts'
 import { asOffset, type LeaderEpoch, type LocalStart, type Offset } from '../base/brand.ts'
 import { EpochTable, NO_EPOCH, type EpochStart } from '../base/epoch-table.ts'
 import { comparePositions, type Position } from '../base/position.ts'
+import type { VoterSet } from '../base/voter-set.ts'
 import type { InstallPoint, LogOp } from './events.ts'
 import type { BatchRef } from './messages.ts'
 
@@ -17,12 +18,14 @@ export interface LogShape {
 }
 
 export class LogView<B extends BatchRef> {
+  readonly #initialVoters: VoterSet
   #epochs: EpochTable
   #end: Position
   #logStart: Offset
   #ops: LogOp<B>[] = []
 
-  constructor({ logStart, end, epochs }: Omit<LogShape, 'localStart'>) {
+  constructor({ logStart, end, epochs }: Omit<LogShape, 'localStart'>, initialVoters: VoterSet) {
+    this.#initialVoters = initialVoters
     this.#epochs = new EpochTable(epochs.entries)
     this.#end = end
     this.#logStart = logStart
@@ -39,6 +42,18 @@ export class LogView<B extends BatchRef> {
 
   get epochs(): EpochTable {
     return this.#epochs
+  }
+
+  /** Law R7: the configuration of the last epoch start, committed or not. */
+  get voters(): VoterSet {
+    const { entries } = this.#epochs
+    return entries[entries.length - 1]?.voters ?? this.#initialVoters
+  }
+
+  /** The configuration of one of this log's epochs. */
+  votersIn(epoch: LeaderEpoch): VoterSet {
+    const start = this.#epochs.entries.findLast((entry) => entry.epoch <= epoch)
+    return start?.voters ?? this.#initialVoters
   }
 
   /** The least position at the offset: before every epoch start that lies there. */
@@ -68,10 +83,12 @@ export class LogView<B extends BatchRef> {
     return this.#epochs.entries.find((entry) => entry.epoch > epoch)?.start ?? this.#end.offset
   }
 
-  /** The starts that follow the position without a byte between. */
-  startsAfter({ epoch, offset }: Position): readonly EpochStart[] {
+  /** The starts that follow the position without a byte between, up to that of `epochMax`. */
+  startsAfter({ epoch, offset }: Position, epochMax = this.#end.epoch): readonly EpochStart[] {
     if (epoch === this.#end.epoch) return NO_STARTS
-    return this.#epochs.entries.filter((entry) => entry.epoch > epoch && entry.start === offset)
+    return this.#epochs.entries.filter(
+      (entry) => entry.epoch > epoch && entry.epoch <= epochMax && entry.start === offset,
+    )
   }
 
   /** The greatest position that both logs hold (by log matching, an epoch that both have starts at the same offset). */
@@ -91,10 +108,12 @@ export class LogView<B extends BatchRef> {
     return { epoch: NO_EPOCH, offset: asOffset(0) }
   }
 
-  startEpoch(epoch: LeaderEpoch): void {
-    this.#epochs.add({ epoch, start: this.#end.offset })
+  /** Without `voters` the epoch inherits the configuration. */
+  startEpoch(epoch: LeaderEpoch, voters?: VoterSet): void {
+    const configured = voters === undefined ? {} : { voters }
+    this.#epochs.add({ epoch, start: this.#end.offset, ...configured })
     this.#end = { epoch, offset: this.#end.offset }
-    this.#ops.push({ kind: 'start-epoch', epoch })
+    this.#ops.push({ kind: 'start-epoch', epoch, ...configured })
   }
 
   /** Batches of the last epoch, from a leader of that epoch. */
@@ -155,4 +174,4 @@ export class LogView<B extends BatchRef> {
 }
 
 const NO_OPS: readonly never[] = []
-const NO_STARTS: readonly EpochStart[] = []
+export const NO_STARTS: readonly EpochStart[] = []

@@ -12,6 +12,7 @@ export class Outbox<B extends BatchRef> {
   #send: Outgoing<B>[] = []
   #committed: Position | undefined
   #roleChanged = false
+  #votersChanged = false
   #replicate = false
 
   send(to: NodeId, message: FreeMessage<B> | Promised): void {
@@ -28,6 +29,11 @@ export class Outbox<B extends BatchRef> {
 
   roleChanged(): void {
     this.#roleChanged = true
+  }
+
+  /** Always comes with an operation on the log. */
+  votersChanged(): void {
+    this.#votersChanged = true
   }
 
   replicate(): void {
@@ -50,12 +56,14 @@ export class Outbox<B extends BatchRef> {
       send: this.#send,
       committed: this.#committed,
       roleChanged: this.#roleChanged,
+      votersChanged: this.#votersChanged,
       replicate,
     }
     this.#hardState = undefined
     this.#send = []
     this.#committed = undefined
     this.#roleChanged = false
+    this.#votersChanged = false
     return effects
   }
 }
@@ -66,6 +74,7 @@ const NOTHING_ASKED: Effects<never> = {
   send: [],
   committed: undefined,
   roleChanged: false,
+  votersChanged: false,
   replicate: false,
 }
 

@@ -9,7 +9,7 @@ import { ACK, at } from './testing/single.ts'
 const sentWith = { commit: at(1, 0), logStart: asOffset(0), round: 0 }
 
 test('an acknowledgement that was on its way answers nothing that is still to be asked', () => {
-  const progress = new Progress({ up: true, next: at(1, 5) })
+  const progress = new Progress({ isVoter: true, up: true, next: at(1, 5) })
   progress.accepted(at(1, 3))
   assert.equal(progress.state, 'probe')
   progress.sent(at(1, 7), sentWith)
@@ -22,7 +22,7 @@ test('an acknowledgement that was on its way answers nothing that is still to be
 })
 
 test('who defers is asked again where it was, and not before', () => {
-  const progress = new Progress({ up: true, next: at(1, 5) })
+  const progress = new Progress({ isVoter: true, up: true, next: at(1, 5) })
   progress.sent(at(1, 7), sentWith)
   progress.defer()
   progress.accepted(at(1, 4))
@@ -33,8 +33,8 @@ test('who defers is asked again where it was, and not before', () => {
 })
 
 test('who is down is told nothing, whatever arrives late', () => {
-  const never = new Progress({ up: false, next: at(1, 5) })
-  const asked = new Progress({ up: true, next: at(1, 5) })
+  const never = new Progress({ isVoter: true, up: false, next: at(1, 5) })
+  const asked = new Progress({ isVoter: true, up: true, next: at(1, 5) })
   asked.sent(at(1, 7), sentWith)
   asked.down()
   for (const progress of [never, asked]) {
@@ -47,7 +47,7 @@ test('who is down is told nothing, whatever arrives late', () => {
 })
 
 test('what it holds already is not sent again, nor what is on its way', () => {
-  const progress = new Progress({ up: true, next: at(1, 5) })
+  const progress = new Progress({ isVoter: true, up: true, next: at(1, 5) })
   progress.sent(at(1, 6), sentWith)
   progress.accepted(at(1, 9))
   assert.deepEqual(progress.next, at(1, 9))
@@ -57,7 +57,7 @@ test('what it holds already is not sent again, nor what is on its way', () => {
 })
 
 test('a log that begins anew goes on from there, wherever the old one was taken to end', () => {
-  const progress = new Progress({ up: true, next: at(1, 12) })
+  const progress = new Progress({ isVoter: true, up: true, next: at(1, 12) })
   progress.mustInstall()
   progress.sent(at(1, 9), sentWith)
   progress.accepted(at(1, 9))
@@ -65,7 +65,7 @@ test('a log that begins anew goes on from there, wherever the old one was taken 
 })
 
 test('what was acknowledged as durable is not taken back by what was said before', () => {
-  const progress = new Progress({ up: true, next: at(1, 5) })
+  const progress = new Progress({ isVoter: true, up: true, next: at(1, 5) })
   progress.durable({ ...ACK, durable: at(2, 9), logStart: asOffset(3) })
   progress.durable({ ...ACK, durable: at(2, 7), logStart: asOffset(1) })
   assert.deepEqual(progress.match, at(2, 9))
@@ -73,7 +73,7 @@ test('what was acknowledged as durable is not taken back by what was said before
 })
 
 test('a mismatch is heeded if it is about what was asked', () => {
-  const progress = new Progress({ up: true, next: at(1, 5) })
+  const progress = new Progress({ isVoter: true, up: true, next: at(1, 5) })
   assert.equal(progress.awaits(at(1, 5)), false)
   progress.sent(at(1, 7), sentWith)
   assert.equal(progress.awaits(at(1, 5)), true)
@@ -84,7 +84,7 @@ test('a mismatch is heeded if it is about what was asked', () => {
 })
 
 test('R10: what still came of a process that is gone is no measure for the next one', () => {
-  const progress = new Progress({ up: true, next: at(1, 5) })
+  const progress = new Progress({ isVoter: true, up: true, next: at(1, 5) })
   progress.down()
   assert.equal(progress.begun(asOffset(3)), true)
   progress.up()

@@ -20,6 +20,8 @@ import type { AppendAck } from './messages.ts'
 export type ProgressState = 'down' | 'probe' | 'stream' | 'install' | 'deferred'
 
 export class Progress {
+  /** False for a learner, which counts in no quorum. It is fixed for the epoch. */
+  readonly isVoter: boolean
   state: ProgressState
   /** Everything before it was sent, or is held. */
   next: Position
@@ -46,7 +48,12 @@ export class Progress {
   /** Law R5: met as suspect, and not as whole since. */
   suspicion: Suspicion | undefined
 
-  constructor(options: { readonly up: boolean; readonly next: Position }) {
+  constructor(options: {
+    readonly up: boolean
+    readonly next: Position
+    readonly isVoter: boolean
+  }) {
+    this.isVoter = options.isVoter
     this.state = options.up ? 'probe' : 'down'
     this.next = options.next
   }
@@ -121,6 +128,8 @@ export class Progress {
   /** Its log is empty. It may have lost that it was begun anew, and is to begin anew once more (laws R5, R10). */
   emptied(): void {
     this.begunBelow = asOffset(0)
+    // A learner may have been deleted and created again within this epoch.
+    if (!this.isVoter) this.match = NOTHING
   }
 
   /** Durable there, from a replica that may be counted. */
@@ -162,6 +171,8 @@ export interface Suspicion {
   /** What it says it holds, durably. */
   match: Position
   logStart: Offset
+  /** For a learner: the first commit that was confirmed after its return. */
+  confirmed?: Position
   /** It was told that it is whole. */
   cleared: boolean
 }

@@ -2,14 +2,16 @@
 // (epoch, offset); what lies in the batches is the driver's (thesis: Ongaro, "Consensus: Bridging Theory and Practice").
 //
 // One owner for each state: `replica.ts` (term, vote, log, commit, what is durable), `roles.ts` (who leads), `elections.ts`
-// (votes), `turn.ts` (when to try), `following.ts`, `leading.ts` with `leadership.ts` (counting) and `progress.ts` (one
-// follower), `sending.ts` (what goes next), `outbox.ts` (what a step asks for).
+// (votes), `election-timer.ts` (when to try), `follower.ts`, `leader.ts` with `progress-tracker.ts` (counting) and `progress.ts` (one
+// follower), `voter-change.ts` (joint consensus), `sending.ts` (what goes next), `outbox.ts` (what a step asks for).
 
 import { assert, unreachable } from '../base/assert.ts'
 import type { LeaderEpoch, NodeId, Offset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
+import type { Voter } from '../base/voter.ts'
+import { VoterSet } from '../base/voter-set.ts'
 import type { Effects, InstallPlan, LocalBytes, RaftEvent, SendPlan } from './events.ts'
-import type { Leadership } from './leadership.ts'
+import type { ProgressTracker } from './progress-tracker.ts'
 import type { BatchRef } from './messages.ts'
 import type { Progress } from './progress.ts'
 import { Replica, type ReplicaOptions } from './replica.ts'
@@ -20,7 +22,10 @@ import type { RaftTiming } from './timing.ts'
 export type { RaftTiming } from './timing.ts'
 export type { RaftRole } from './roles.ts'
 
-export interface RaftOptions extends ReplicaOptions {
+export interface RaftOptions extends Omit<ReplicaOptions, 'voters' | 'directoryId'> {
+  /** Node ids alone stand for voters whose directories the driver checks. */
+  readonly voters: VoterSet | readonly NodeId[]
+  readonly directoryId?: string
   readonly timing: RaftTiming
   /** Uniform in [0, 1): spreads retries. */
   readonly random: () => number
@@ -31,16 +36,22 @@ export interface RaftOptions extends ReplicaOptions {
 
 export class Raft<B extends BatchRef = BatchRef> {
   readonly self: NodeId
-  readonly voters: readonly NodeId[]
   readonly #replica: Replica<B>
   readonly #roles: Roles<B>
+  /** The configuration that the driver last heard of. */
+  #reportedVoters: VoterSet
 
   constructor(options: RaftOptions) {
     const { timing, random, mayLead, nowMs } = options
+    const { directoryId = '' } = options
+    const voters =
+      options.voters instanceof VoterSet
+        ? options.voters
+        : new VoterSet(options.voters.map((nodeId) => ({ nodeId, directoryId })))
     this.self = options.self
-    this.voters = options.voters
-    this.#replica = new Replica(options)
+    this.#replica = new Replica({ ...options, directoryId, voters })
     this.#roles = new Roles({ replica: this.#replica, timing, random, mayLead, nowMs })
+    this.#reportedVoters = this.voters
   }
 
   get role(): RaftRole {
@@ -53,6 +64,38 @@ export class Raft<B extends BatchRef = BatchRef> {
 
   get suspect(): boolean {
     return this.#replica.suspect
+  }
+
+  /** The configuration that the log ends with, committed or not (law R7). */
+  get voters(): VoterSet {
+    return this.#replica.voters
+  }
+
+  /** This replica is a member of `voters`. */
+  get isVoter(): boolean {
+    return this.#replica.isVoter()
+  }
+
+  /** The epoch of the commit and its configuration; undefined while no epoch start is known to be committed. */
+  get committedVoters(): { readonly epoch: LeaderEpoch; readonly voters: VoterSet } | undefined {
+    const { commit, log } = this.#replica
+    const { epoch } = commit
+    return epoch >= 0 && log.hasEpoch(epoch) ? { epoch, voters: log.votersIn(epoch) } : undefined
+  }
+
+  /** See `HardState.floor`. */
+  get floor(): Position | undefined {
+    return this.#replica.hardState.floor
+  }
+
+  /** Appends are paused for a change of voters, after which this replica expects to lead. */
+  get changingVoters(): boolean {
+    return this.#roles.changingVoters
+  }
+
+  /** This replica leads, no change or transfer is under way, and every new member is a learner that holds this epoch's start. */
+  canChangeVoters(to: readonly Voter[]): boolean {
+    return this.#roles.asLeader?.canChangeVoters(to) ?? false
   }
 
   /** Known and, by what this node sees, alive. */
@@ -78,10 +121,10 @@ export class Raft<B extends BatchRef = BatchRef> {
     return this.#roles.established
   }
 
-  /** A leader that is handing over takes nothing new, so that its successor can catch up. */
+  /** A leader takes no appends while it transfers leadership or changes the voters. */
   get acceptsAppends(): boolean {
-    const { leading } = this.#roles
-    return leading !== undefined && !leading.transferring
+    const { asLeader } = this.#roles
+    return asLeader !== undefined && !asLeader.transferring && !asLeader.changingVoters
   }
 
   /** When `tick` is due; Infinity: it has nothing to do. */
@@ -89,47 +132,52 @@ export class Raft<B extends BatchRef = BatchRef> {
     return this.#roles.deadlineMs
   }
 
+  /** As leader: the other voters, and the learners. */
   get followers(): ReadonlyMap<NodeId, Progress> {
-    return this.#leadership?.followers ?? NO_FOLLOWERS
+    return this.#tracker?.followers ?? NO_FOLLOWERS
   }
 
-  /** Leader only. Law R10: a majority's log starts here or later, durably. `own`: this node's durable log start. */
+  /** Leader only. Law R10: the logs of a majority of each set start here or later, durably. `own`: this node's durable log start. */
   logStartOnMajority(own: Offset): Offset {
-    const leadership = this.#leadership
-    assert(leadership !== undefined, 'only a leader counts log starts')
-    return leadership.logStartOnMajority(own)
+    const tracker = this.#tracker
+    assert(tracker !== undefined, 'only a leader counts log starts')
+    return tracker.logStartOnMajority(own)
   }
 
   /** `local`: as it is now, and once more when bytes were read that a plan asked for (law R10). */
   nextFor(node: NodeId, local: LocalBytes): SendPlan | undefined {
-    const leadership = this.#leadership
-    const follower = leadership?.follower(node)
-    if (leadership === undefined || follower === undefined) return undefined
+    const tracker = this.#tracker
+    const follower = tracker?.follower(node)
+    if (tracker === undefined || follower === undefined) return undefined
     const { log, commit } = this.#replica
-    const { round } = leadership
-    return planFor(follower, { log, commit, round, local })
+    const { round } = tracker
+    const limit = tracker.sendLimit(node, follower)
+    return planFor(follower, { log, commit, limit, round, local })
   }
 
   /** For a follower that has the log, and lacks what its state machine must know of what lies below this leader's bytes. */
   startPlan(local: LocalBytes): InstallPlan {
-    return startOf({ log: this.#replica.log, local })
+    const { log, commit } = this.#replica
+    // The receiver may be a learner, which gets no uncommitted epoch start.
+    const first = log.epochs.entries[0]?.epoch ?? commit.epoch
+    return startOf({ log, local }, first > commit.epoch ? first : commit.epoch)
   }
 
   /** The driver sent what `nextFor` planned just now, up to this position; nothing may have happened in between. */
   sent(node: NodeId, upTo: Position): void {
-    const leadership = this.#leadership
-    const follower = leadership?.follower(node)
-    assert(follower !== undefined && leadership !== undefined, () => `sent to ${node}, no follower`)
+    const tracker = this.#tracker
+    const follower = tracker?.follower(node)
+    assert(follower !== undefined && tracker !== undefined, () => `sent to ${node}, no follower`)
     const { log, commit } = this.#replica
-    follower.sent(upTo, { commit, logStart: log.logStart, round: leadership.round })
+    follower.sent(upTo, { commit, logStart: log.logStart, round: tracker.round })
   }
 
   /** What every append of this leader carries. */
   get appendFields(): { term: LeaderEpoch; commit: Position; logStart: Offset; round: number } {
-    const leadership = this.#leadership
-    assert(leadership !== undefined, 'only a leader appends')
+    const tracker = this.#tracker
+    assert(tracker !== undefined, 'only a leader appends')
     const { term, commit, log } = this.#replica
-    return { term, commit, logStart: log.logStart, round: leadership.round }
+    return { term, commit, logStart: log.logStart, round: tracker.round }
   }
 
   /** What comes back is the caller's to read, not to change or to keep. */
@@ -166,7 +214,7 @@ export class Raft<B extends BatchRef = BatchRef> {
         this.#roles.setFit(event.fit)
         break
       case 'transfer':
-        this.#roles.leading?.transfer(event)
+        this.#roles.asLeader?.transfer(event)
         break
       case 'distrust':
         this.#roles.distrust()
@@ -174,17 +222,31 @@ export class Raft<B extends BatchRef = BatchRef> {
       case 'accept-loss':
         this.#roles.acceptLoss(event.term, event.nowMs)
         break
+      case 'learners':
+        this.#roles.setLearners(event.nodes)
+        break
+      case 'change-voters':
+        this.#roles.asLeader?.changeVoters(event.to, event.nowMs)
+        break
       case 'advance-log-start':
         this.#advanceLogStart(event.offset)
         break
       default:
         unreachable(event)
     }
-    return this.#replica.out.take(this.#replica.log.takeOps(), this.role === 'leader')
+    const ops = this.#replica.log.takeOps()
+    if (ops.length > 0) this.#reportVoters()
+    return this.#replica.out.take(ops, this.role === 'leader')
   }
 
-  get #leadership(): Leadership<B> | undefined {
-    return this.#roles.leading?.leadership
+  #reportVoters(): void {
+    if (this.#reportedVoters.equals(this.voters)) return
+    this.#reportedVoters = this.voters
+    this.#replica.out.votersChanged()
+  }
+
+  get #tracker(): ProgressTracker<B> | undefined {
+    return this.#roles.asLeader?.tracker
   }
 
   #advanceLogStart(offset: Offset): void {

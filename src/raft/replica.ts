@@ -4,6 +4,7 @@
 import { assert } from '../base/assert.ts'
 import { asOffset, type LeaderEpoch, type NodeId, type Offset } from '../base/brand.ts'
 import { comparePositions, type Position } from '../base/position.ts'
+import type { VoterSet } from '../base/voter-set.ts'
 import { Durability, type HardState } from './durability.ts'
 import type { InstallPoint } from './events.ts'
 import { LogView, type LogShape } from './log-view.ts'
@@ -12,8 +13,10 @@ import { Outbox } from './outbox.ts'
 
 export interface ReplicaOptions {
   readonly self: NodeId
-  /** In preferred order: the first leads if it can. */
-  readonly voters: readonly NodeId[]
+  /** The id by which groups know this node's directory (law R6). */
+  readonly directoryId: string
+  /** The group's initial voters, which apply until an epoch start names others. The first one leads if it can. */
+  readonly voters: VoterSet
   /** All of it durable. */
   readonly hardState: HardState
   /** All of it durable. */
@@ -22,21 +25,21 @@ export interface ReplicaOptions {
 
 export class Replica<B extends BatchRef> {
   readonly self: NodeId
-  readonly voters: readonly NodeId[]
   readonly log: LogView<B>
   readonly durability: Durability
   readonly out = new Outbox<B>()
+  readonly #directoryId: string
   #hardState: HardState
   #commit: Position
 
-  constructor({ self, voters, hardState, log }: ReplicaOptions) {
+  constructor({ self, directoryId, voters, hardState, log }: ReplicaOptions) {
     assert(
       hardState.term >= log.end.epoch,
       () => `the log ends in ${log.end.epoch}, above the term ${hardState.term}`,
     )
     this.self = self
-    this.voters = voters
-    this.log = new LogView(log)
+    this.#directoryId = directoryId
+    this.log = new LogView(log, voters)
     this.durability = new Durability({ log: log.end, logStart: log.logStart, hardState })
     this.#hardState = hardState
     // Only what is committed leaves a disk, or is deleted.
@@ -59,8 +62,34 @@ export class Replica<B extends BatchRef> {
     return this.#commit
   }
 
-  isMajority(count: number): boolean {
-    return count > this.voters.length / 2
+  get voters(): VoterSet {
+    return this.log.voters
+  }
+
+  /** Law R7: this directory is a member of the configuration that its own log ends with. */
+  isVoter(): boolean {
+    return this.voters.includes({ nodeId: this.self, directoryId: this.#directoryId })
+  }
+
+  /** The log ends in a joint epoch, and the commit covers a start with this very pair of sets. */
+  isJointCommitted(): boolean {
+    const { voters, epochs } = this.log
+    if (!voters.isJoint) return false
+    const before = epochs.entries.findLastIndex((entry) => entry.voters?.equals(voters) !== true)
+    const { epoch, start } = epochs.entries[before + 1]!
+    return comparePositions(this.#commit, { epoch, offset: start }) >= 0
+  }
+
+  isBelowFloor(logEnd: Position): boolean {
+    const { floor } = this.#hardState
+    return floor !== undefined && comparePositions(logEnd, floor) < 0
+  }
+
+  /** `to` must be committed. The hard state is journaled before the step's log operations, so the floor precedes the reset. */
+  raiseFloor(to: Position): void {
+    const { floor } = this.#hardState
+    if (floor !== undefined && comparePositions(to, floor) <= 0) return
+    this.saveHardState({ ...this.#hardState, floor: to })
   }
 
   saveHardState(state: HardState): void {

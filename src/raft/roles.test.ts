@@ -141,14 +141,14 @@ test('R8: a leader neither believes its own claims nor loses itself', () => {
   assert.equal(single.raft.role, 'leader', 'a claim of an epoch that is over')
 })
 
-test('R7: who is no voter is not heard, and changes nothing by being there', () => {
+test('R7: a node outside the configuration changes nothing by being up, but is followed if it leads', () => {
   const single = new Single()
   single.tick()
   const { deadlineMs } = single.raft
   single.up(9)
   assert.equal(single.raft.deadlineMs, deadlineMs)
   single.receive(9, { ...APPEND, term: term(7), logStart: asOffset(0) })
-  assert.equal(single.raft.term, 1)
+  assert.equal(single.raft.leader, 9)
 })
 
 test('R8: another one that goes away takes no leader with it', () => {

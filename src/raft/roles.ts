@@ -5,14 +5,16 @@
 //      │                        │  └───────────deadline──────────────┘                            │
 //      └── higher term, a leader's message, or (leader) no quorum ◀──────────────────────────────┘
 //
+// To change the voters, a leader becomes a candidate of the next term directly (`voter-change.ts`).
 // A leader never becomes leader of the same epoch again, not even after a restart (law R2).
 
 import { assert, unreachable } from '../base/assert.ts'
 import type { LeaderEpoch, NodeId } from '../base/brand.ts'
 import { NO_EPOCH } from '../base/epoch-table.ts'
+import type { VoterSet } from '../base/voter-set.ts'
 import { Elections } from './elections.ts'
-import { Following } from './following.ts'
-import { Leading } from './leading.ts'
+import { Follower } from './follower.ts'
+import { RaftLeader } from './leader.ts'
 import type {
   AppendRequest,
   BatchRef,
@@ -24,7 +26,7 @@ import type {
 } from './messages.ts'
 import type { Replica } from './replica.ts'
 import type { RaftTiming } from './timing.ts'
-import { Turn } from './turn.ts'
+import { ElectionTimer } from './election-timer.ts'
 
 export type RaftRole = 'follower' | 'pre-candidate' | 'candidate' | 'leader'
 
@@ -41,28 +43,34 @@ export class Roles<B extends BatchRef> {
   readonly #timing: RaftTiming
   readonly #replica: Replica<B>
   readonly #elections: Elections<B>
-  readonly #following: Following<B>
-  readonly #turn: Turn
+  readonly #follower: Follower<B>
+  readonly #timer: ElectionTimer
+  readonly #mayLead: (voter: NodeId) => boolean
   readonly #up = new Set<NodeId>()
   #role: RaftRole = 'follower'
   #leader: NodeId | undefined
   /** In role `leader`, and only then. */
-  #leading: Leading<B> | undefined
+  #asLeader: RaftLeader<B> | undefined
   /** Law R8: may it campaign? */
   #fit = true
+  #learners: readonly NodeId[] = []
+  /** The configuration that this replica begins if it wins that term, which it campaigns for as the leader of the term before. */
+  #planned: { readonly term: LeaderEpoch; readonly voters: VoterSet } | undefined
 
   constructor({ replica, timing, random, mayLead, nowMs }: RolesOptions<B>) {
-    const { self, voters } = replica
+    const { self } = replica
+    this.#mayLead = (voter) => (voter === self ? this.#mayCampaign : mayLead(voter))
     this.#timing = timing
     this.#replica = replica
     this.#elections = new Elections(replica, random)
-    this.#following = new Following(replica)
-    this.#turn = new Turn({
-      ...{ self, voters, timing, random },
+    this.#follower = new Follower(replica)
+    this.#timer = new ElectionTimer({
+      ...{ self, timing, random },
+      voters: () => replica.voters.nodes,
       isNew: () => replica.log.end.epoch === NO_EPOCH,
       isExpected: (voter) => this.#up.has(voter) && mayLead(voter),
     })
-    this.#turn.wait(nowMs)
+    this.#timer.wait(nowMs)
   }
 
   get role(): RaftRole {
@@ -74,18 +82,24 @@ export class Roles<B extends BatchRef> {
     return this.#leader
   }
 
-  get leading(): Leading<B> | undefined {
-    return this.#leading
+  get asLeader(): RaftLeader<B> | undefined {
+    return this.#asLeader
   }
 
   /** When `tick` is due; Infinity: it has nothing to do. */
   get deadlineMs(): number {
-    return this.#leading?.deadlineMs ?? this.#turn.deadlineMs
+    return this.#asLeader?.deadlineMs ?? this.#timer.deadlineMs
   }
 
   /** The own epoch start is committed (law R9). */
   get established(): boolean {
     return this.#role === 'leader' && this.#replica.commit.epoch === this.#term
+  }
+
+  /** Appends are paused for a change of voters, after which this replica expects to lead. */
+  get changingVoters(): boolean {
+    if (this.#role === 'candidate') return this.#planned?.term === this.#term
+    return this.#asLeader?.changingVoters ?? false
   }
 
   get #term(): LeaderEpoch {
@@ -100,16 +114,24 @@ export class Roles<B extends BatchRef> {
     this.#fit = fit
   }
 
+  setLearners(learners: readonly NodeId[]): void {
+    this.#learners = learners
+    this.#asLeader?.tracker.setLearners(learners)
+    this.#replica.out.replicate()
+  }
+
   tick(nowMs: number): void {
     if (nowMs < this.deadlineMs) return
-    if (this.#leading !== undefined) {
-      if (!this.#leading.tick(nowMs)) this.#becomeFollower(this.#term, undefined, nowMs)
+    if (this.#asLeader !== undefined) {
+      const exit = this.#asLeader.tick(nowMs)
+      if (exit?.kind === 'campaign') this.#campaignFor(exit.voters, nowMs)
+      else if (exit !== undefined) this.#becomeFollower(this.#term, undefined, nowMs)
     } else if (
       this.#elections.grants ||
       (this.#role === 'candidate' && !this.#elections.requested)
     ) {
       // A vote is not durable yet: another election would only wait for the same disk.
-      this.#turn.retry(nowMs)
+      this.#timer.retry(nowMs)
     } else {
       this.#preVote(nowMs)
     }
@@ -119,34 +141,37 @@ export class Roles<B extends BatchRef> {
     const hasSaid = this.#elections.sayGrant()
     const hasAsked = this.#role === 'candidate' && this.#elections.requestVotes()
     if ((hasSaid || hasAsked) && this.#leader === undefined) {
-      this.#turn.voted(nowMs)
+      this.#timer.voted(nowMs)
     }
     if (this.#role === 'candidate') {
       if (this.#elections.won) this.#lead(nowMs)
-    } else if (this.#leading !== undefined) {
-      this.#advance()
+    } else if (this.#asLeader !== undefined) {
+      this.#advance(nowMs)
     } else {
-      this.#following.acknowledge()
+      this.#follower.acknowledge()
     }
   }
 
   /** As leader. */
-  #advance(): void {
+  #advance(nowMs: number): void {
     const wasEstablished = this.established
-    this.#leading?.advance()
+    this.#asLeader?.advance(nowMs)
     if (this.established !== wasEstablished) this.#replica.out.roleChanged()
   }
 
   // Elections
 
   get #mayCampaign(): boolean {
-    return this.#fit && !this.#suspect && this.#replica.voters.includes(this.#replica.self)
+    const replica = this.#replica
+    return (
+      this.#fit && !this.#suspect && replica.isVoter() && !replica.isBelowFloor(replica.log.end)
+    )
   }
 
   #preVote(nowMs: number): void {
-    if (this.#fit) this.#turn.again(nowMs)
+    if (this.#fit) this.#timer.again(nowMs)
     // Nothing was tried, so nothing got nowhere: it stands soon after it is fit again.
-    else this.#turn.retry(nowMs)
+    else this.#timer.retry(nowMs)
     // No claim came of who seemed to lead. Others may stand, though this one may not.
     this.#setLeader(undefined)
     if (!this.#mayCampaign) return
@@ -169,19 +194,35 @@ export class Roles<B extends BatchRef> {
   /** The requests leave once the vote for itself is durable (law R2). */
   #campaign(nowMs: number): void {
     this.#elections.stand()
-    this.#following.newTerm()
+    this.#follower.newTerm()
     this.#setRole('candidate')
     this.#setLeader(undefined)
     this.#replica.out.roleChanged()
-    this.#turn.retry(nowMs)
+    this.#timer.retry(nowMs)
+  }
+
+  /** Law R7: the leader ends its epoch to begin the next one with other voters. */
+  #campaignFor(voters: VoterSet, nowMs: number): void {
+    const { self, out } = this.#replica
+    this.#campaign(nowMs)
+    this.#planned = { term: this.#term, voters }
+    // The vote requests wait for the disk. A follower that saw the leadership end meanwhile would start an election of its own.
+    for (const voter of this.#replica.voters.nodes) {
+      if (voter !== self) out.send(voter, { kind: 'higher-term', term: this.#term })
+    }
+  }
+
+  /** Every winner but the one that planned a change keeps the configuration of its log: a joint epoch begins again as a joint epoch. */
+  votersOfNewEpoch(): VoterSet {
+    return this.#planned?.term === this.#term ? this.#planned.voters : this.#replica.voters
   }
 
   #onVoteRequest(from: NodeId, message: VoteRequest, nowMs: number): void {
     if (message.term > this.#term) this.#becomeFollower(message.term, undefined, nowMs)
-    const hasLeader = this.#role === 'leader' || this.#following.leader !== undefined
+    const hasLeader = this.#role === 'leader' || this.#follower.leader !== undefined
     if (!this.#elections.answerVote(from, message, hasLeader)) return
     this.#setRole('follower')
-    this.#turn.again(nowMs)
+    this.#timer.again(nowMs)
   }
 
   #onVoteGrant(from: NodeId, message: VoteGrant, nowMs: number): void {
@@ -199,14 +240,18 @@ export class Roles<B extends BatchRef> {
     const { logStart } = this.#elections
     this.#replica.setCommit(log.before(logStart))
     this.#replica.advanceLogStart(logStart)
-    this.#leading = new Leading({
+    const voters = this.votersOfNewEpoch()
+    this.#asLeader = new RaftLeader({
       replica: this.#replica,
+      voters,
+      learners: this.#learners,
+      mayLead: this.#mayLead,
       up: this.#up,
       timing: this.#timing,
       nowMs,
     })
-    log.startEpoch(this.#term)
-    this.#turn.rest()
+    log.startEpoch(this.#term, voters.equals(log.voters) ? undefined : voters)
+    this.#timer.rest()
     this.#replica.out.replicate()
   }
 
@@ -225,26 +270,26 @@ export class Roles<B extends BatchRef> {
     if (term > this.#term) {
       const { hardState, out } = this.#replica
       this.#replica.saveHardState({ ...hardState, term, votedFor: undefined })
-      this.#following.newTerm()
+      this.#follower.newTerm()
       this.#elections.newTerm()
       out.roleChanged()
     }
     this.#setRole('follower')
-    if (leader !== undefined) this.#following.ledBy(leader)
+    if (leader !== undefined) this.#follower.ledBy(leader)
     const up = leader !== undefined && this.#up.has(leader)
     this.#setLeader(up ? leader : undefined)
-    if (up && claimed) this.#turn.rest()
-    else if (up) this.#turn.expectClaim(nowMs)
-    else this.#turn.retry(nowMs)
+    if (up && claimed) this.#timer.rest()
+    else if (up) this.#timer.expectClaim(nowMs)
+    else this.#timer.retry(nowMs)
   }
 
   /** It may have acknowledged what it forgets: law R5. */
   distrust(): void {
-    assert(this.#leading === undefined, 'a leader does not forget its log')
+    assert(this.#asLeader === undefined, 'a leader does not forget its log')
     const { hardState } = this.#replica
     this.#setRole('follower')
     this.#replica.saveHardState({ ...hardState, suspect: true })
-    this.#following.forgetLog()
+    this.#follower.forgetLog()
   }
 
   /** Law R5. What it forgot to have promised was in lower terms; what it is now counts once it is durable, as every vote does. */
@@ -256,12 +301,13 @@ export class Roles<B extends BatchRef> {
       hardState.term === term && hardState.votedFor === undefined,
       () => `loss accepted in term ${term}, in which it may have voted`,
     )
-    this.#replica.saveHardState({ ...hardState, suspect: false })
+    // The floor goes too: the position that it names may be among what is lost.
+    this.#replica.saveHardState({ term, votedFor: undefined, suspect: false })
   }
 
   #setRole(role: RaftRole): void {
     if (role === this.#role) return
-    this.#leading = undefined
+    this.#asLeader = undefined
     this.#role = role
     this.#replica.out.roleChanged()
   }
@@ -289,30 +335,31 @@ export class Roles<B extends BatchRef> {
 
   loseLeader(nowMs: number): void {
     if (this.#role === 'leader' || this.#leader === undefined) return
-    this.#turn.leaderLost(this.#leader, nowMs)
+    this.#timer.leaderLost(this.#leader, nowMs)
     this.#setLeader(undefined)
   }
 
   /** A candidate asks the newcomer too; who else has no leader takes its turn. */
   peerUp(peer: NodeId, nowMs: number): void {
     this.#up.add(peer)
-    if (!this.#replica.voters.includes(peer)) return
-    if (this.#leading !== undefined) this.#leading.peerUp(peer)
-    else if (this.#role === 'candidate') this.#elections.askVote(peer)
-    else if (this.#leader === undefined) this.#turn.wait(nowMs)
+    if (this.#asLeader !== undefined) return this.#asLeader.peerUp(peer)
+    if (!this.#replica.voters.has(peer)) return
+    if (this.#role === 'candidate') this.#elections.askVote(peer)
+    else if (this.#leader === undefined) this.#timer.wait(nowMs)
   }
 
   peerDown(peer: NodeId, nowMs: number): void {
     this.#up.delete(peer)
-    this.#leading?.peerDown(peer, nowMs)
+    this.#asLeader?.peerDown(peer, nowMs)
     if (this.#leader === peer) this.loseLeader(nowMs)
-    else if (this.#leader === undefined) this.#turn.peerDown(nowMs)
+    else if (this.#leader === undefined && this.#replica.voters.has(peer))
+      this.#timer.peerDown(nowMs)
   }
 
   // Messages
 
+  /** From any node: the sender may belong to a configuration that this replica has not heard of (law R7). */
   receive(from: NodeId, message: Message<B>, nowMs: number): void {
-    if (!this.#replica.voters.includes(from)) return
     switch (message.kind) {
       case 'pre-vote':
         // Who asks for another term leads this one no more, though what it sent as its leader may have come just now.
@@ -350,21 +397,21 @@ export class Roles<B extends BatchRef> {
         return
       case 'ack': {
         const wasEstablished = this.established
-        this.#leading?.acknowledged(from, message, nowMs)
+        this.#asLeader?.acknowledged(from, message, nowMs)
         if (this.established !== wasEstablished) this.#replica.out.roleChanged()
         return
       }
       case 'mismatch':
-        this.#leading?.mismatched(from, message, nowMs)
+        this.#asLeader?.mismatched(from, message, nowMs)
         return
       case 'deferred':
-        this.#leading?.deferred(from, nowMs)
+        this.#asLeader?.deferred(from, nowMs)
         return
       case 'clear':
-        this.#following.clear(from, message)
+        this.#follower.clear(from, message)
         return
       case 'timeout-now':
-        if (this.#following.leader === from && this.#mayCampaign) this.#campaign(nowMs)
+        if (this.#follower.leader === from && this.#mayCampaign) this.#campaign(nowMs)
         return
       case 'vote-refusal':
       case 'higher-term':
@@ -386,7 +433,7 @@ export class Roles<B extends BatchRef> {
     if (message.term > this.#term || this.#leader !== from) {
       this.#becomeFollower(message.term, from, nowMs)
     }
-    if (message.kind === 'install') this.#following.install(from, message)
-    else this.#following.append(from, message)
+    if (message.kind === 'install') this.#follower.install(from, message)
+    else this.#follower.append(from, message)
   }
 }

@@ -1,16 +1,18 @@
 // What a leader sends a follower next, by what it knows of it.
 
 import { assert } from '../base/assert.ts'
-import { asOffset, type Offset } from '../base/brand.ts'
+import { asOffset, type LeaderEpoch, type Offset } from '../base/brand.ts'
 import { comparePositions, type Position } from '../base/position.ts'
 import type { InstallPlan, LocalBytes, SendPlan } from './events.ts'
-import type { LogView } from './log-view.ts'
+import { type LogView, NO_STARTS } from './log-view.ts'
 import type { BatchRef } from './messages.ts'
 import type { Progress } from './progress.ts'
 
 export interface LeadersState<B extends BatchRef> {
   readonly log: LogView<B>
   readonly commit: Position
+  /** Nothing above it is sent: the log end, or the commit (see `ProgressTracker.sendLimit`). */
+  readonly limit: Position
   readonly round: number
   readonly local: LocalBytes
 }
@@ -38,10 +40,10 @@ export function planFor<B extends BatchRef>(
 
 function hasNews<B extends BatchRef>(
   follower: Progress,
-  { log, commit }: LeadersState<B>,
+  { log, commit, limit }: LeadersState<B>,
 ): boolean {
   return (
-    comparePositions(follower.next, log.end) < 0 ||
+    comparePositions(follower.next, limit) < 0 ||
     comparePositions(follower.commitSent, commit) < 0 ||
     follower.logStartSent < log.logStart
   )
@@ -51,16 +53,21 @@ function append<B extends BatchRef>(
   follower: Progress,
   leader: LeadersState<B>,
   probe: boolean,
-): SendPlan {
-  const { log } = leader
+): SendPlan | undefined {
+  const { log, limit } = leader
   const prev = follower.next
   if (prev.offset < beginOf(leader) || !log.holds(prev) || lacksTombstones(follower, leader)) {
     follower.mustInstall()
     return install(leader)
   }
-  const starts = log.startsAfter(prev)
+  const from = prev.offset
+  if (comparePositions(prev, limit) >= 0) {
+    return { kind: 'append', prev, starts: NO_STARTS, from, below: from, probe }
+  }
+  const starts = log.startsAfter(prev, limit.epoch)
   const epoch = starts.at(-1)?.epoch ?? prev.epoch
-  return { kind: 'append', prev, starts, from: prev.offset, below: log.endOf(epoch), probe }
+  const below = epoch === limit.epoch ? limit.offset : log.endOf(epoch)
+  return { kind: 'append', prev, starts, from, below, probe }
 }
 
 /**
@@ -74,8 +81,11 @@ function lacksTombstones<B extends BatchRef>(
   return next.offset < tombstonesRemovedBelow && begunBelow < tombstonesRemovedBelow
 }
 
-function install<B extends BatchRef>(leader: LeadersState<B>): InstallPlan {
-  const plan = startOf(leader)
+function install<B extends BatchRef>(leader: LeadersState<B>): InstallPlan | undefined {
+  const { log, limit } = leader
+  // An install needs an epoch start, and none may be sent yet.
+  if (limit.epoch < log.epochs.entries[0]!.epoch) return undefined
+  const plan = startOf(leader, limit.epoch)
   const { tombstonesRemovedBelow } = plan
   if (tombstonesRemovedBelow <= plan.begin) return plan
   return { ...plan, keep: leader.log.before(tombstonesRemovedBelow) }
@@ -88,11 +98,14 @@ const beginOf = <B extends BatchRef>({ log, local }: Beginning<B>): Offset =>
   asOffset(Math.max(log.logStart, local.localStart))
 
 /** Where the leader can begin to send. A log that goes on from there stays as it is. */
-export function startOf<B extends BatchRef>(leader: Beginning<B>): InstallPlan {
+export function startOf<B extends BatchRef>(
+  leader: Beginning<B>,
+  epochMax: LeaderEpoch,
+): InstallPlan {
   const { logStart, epochs: table } = leader.log
   const { tombstonesRemovedBelow } = leader.local
   const begin = beginOf(leader)
-  const epochs = table.entries.filter(({ start }) => start <= begin)
+  const epochs = table.entries.filter(({ epoch, start }) => start <= begin && epoch <= epochMax)
   const last = epochs.at(-1)
   assert(last !== undefined, 'a leader without an epoch')
   const keep = { epoch: last.epoch, offset: begin }

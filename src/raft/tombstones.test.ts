@@ -36,6 +36,7 @@ test('a follower that ends below them begins anew: message by message', () => {
   cluster.settle()
   assert.deepEqual(cluster.trace, [
     '1→3 install 1 at 0: M1@0, unless (1, 13) is held: no tombstones below 13',
+    '3 term 1, vote 1, floor (1, 13)',
     '3 install at 0: M1@0',
     '3 syncs',
     '3→1 ack 1: durable (1, 0), accepted (1, 0), begun below 13',

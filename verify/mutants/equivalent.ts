@@ -23,11 +23,11 @@ export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
     'back, or it is replaced when the vote is given',
   "roles.ts /Roles/onVoteRequest never: this.#role === 'leader'":
     'a leader has voted for itself in its term',
-  'following.ts /Following/newTerm unset: this.#said = undefined':
+  'follower.ts /Follower/newTerm unset: this.#said = undefined':
     'the first message of a leader asks for an answer, whatever was said before',
-  'following.ts /Following/hasNews never: durability.suspect':
+  'follower.ts /Follower/hasNews never: durability.suspect':
     'a suspect then says the same more often',
-  'following.ts /Following/newTerm unset: this.#owed = false':
+  'follower.ts /Follower/newTerm unset: this.#owed = false':
     'nothing is said before a leader verified something, and its first message asks for an answer',
   'elections.ts /Elections/stand unset: this.#logStart = log.logStart':
     'a log start that was heard in an earlier candidacy is as good: what lies below it is committed, and one that is below ' +

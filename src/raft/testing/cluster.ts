@@ -3,6 +3,7 @@
 
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, asNodeId, asOffset, type NodeId, type Offset } from '../../base/brand.ts'
+import type { VoterSet } from '../../base/voter-set.ts'
 import { NOTHING } from '../durability.ts'
 import type { Effects, RaftEvent } from '../events.ts'
 import type { Message } from '../messages.ts'
@@ -12,6 +13,7 @@ import { Invariants } from './invariants.ts'
 import { type Envelope, NetworkModel } from './network-model.ts'
 import { showMessage, showOperation } from './trace.ts'
 import { NO_VOTE, TestNode, TIMING, type Variant } from './test-node.ts'
+import { directoryOf, firstVoters } from './voters.ts'
 
 /** More steps than any test takes until its group rests. */
 const ROUNDS_MAX = 10_000
@@ -22,6 +24,8 @@ const KEYS = 6
 
 export interface ClusterOptions {
   readonly voters: number
+  /** How many more nodes have a replica, outside the initial configuration. */
+  readonly spares?: number
   readonly random?: () => number
   readonly variant?: Variant
   /** Keeps a trace. */
@@ -36,7 +40,7 @@ export class Cluster {
   readonly trace: string[] = []
   /** Batches that some replica has compacted away. */
   readonly compacted = new Set<Offset>()
-  readonly #voters: readonly NodeId[]
+  readonly initialVoters: VoterSet
   readonly #random: () => number
   readonly #variant: Variant
   readonly #traced: boolean
@@ -49,8 +53,9 @@ export class Cluster {
     this.#variant = options.variant ?? { name: 'none' }
     this.#traced = options.traced ?? true
     this.#timing = { ...TIMING, ...options.timing }
-    this.nodes = Array.from({ length: options.voters }, (_, i) => new TestNode(asNodeId(i + 1)))
-    this.#voters = this.nodes.map(({ id }) => id)
+    const length = options.voters + (options.spares ?? 0)
+    this.nodes = Array.from({ length }, (_, i) => new TestNode(asNodeId(i + 1)))
+    this.initialVoters = firstVoters(options.voters)
     this.invariants = new Invariants(() => this.nodes)
     for (const { id } of this.nodes) this.start(id)
   }
@@ -79,7 +84,8 @@ export class Cluster {
     const { hardState } = node.durable
     node.core = new Raft<TestBatch>({
       self: node.id,
-      voters: this.#voters,
+      directoryId: directoryOf(node.id),
+      voters: this.initialVoters,
       hardState,
       log: node.durable,
       timing: this.#timing,
@@ -127,7 +133,7 @@ export class Cluster {
   // Connections
 
   #peers(id: NodeId): readonly NodeId[] {
-    return this.#voters.filter((voter) => voter !== id)
+    return this.nodes.map((node) => node.id).filter((peer) => peer !== id)
   }
 
   connectAll(): void {

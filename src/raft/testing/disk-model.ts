@@ -65,7 +65,11 @@ export class StoredReplica {
         this.hardState = op.state
         break
       case 'start-epoch':
-        this.epochs.add({ epoch: op.epoch, start: this.end.offset })
+        this.epochs.add({
+          epoch: op.epoch,
+          start: this.end.offset,
+          ...(op.voters && { voters: op.voters }),
+        })
         this.end = { epoch: op.epoch, offset: this.end.offset }
         break
       case 'append':

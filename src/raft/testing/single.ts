@@ -9,6 +9,7 @@ import type { Effects, LocalBytes, RaftEvent, SendPlan } from '../events.ts'
 import type { AppendAck, AppendRequest, BatchRef, InstallRequest, Message } from '../messages.ts'
 import { Raft } from '../raft.ts'
 import { TIMING } from './test-node.ts'
+import { directoryOf, firstVoters } from './voters.ts'
 
 export const at = (epoch: number, offset: number): Position => ({
   epoch: asLeaderEpoch(epoch),
@@ -49,7 +50,8 @@ export class Single {
     const epochs = new EpochTable([{ epoch: term(1), start: asOffset(0) }])
     this.raft = new Raft({
       self: asNodeId(self),
-      voters: Array.from({ length: voters }, (_, i) => asNodeId(i + 1)),
+      directoryId: directoryOf(self),
+      voters: firstVoters(voters),
       hardState: this.hardState,
       log: { logStart: asOffset(logStart), localStart, end: at(1, end), epochs },
       timing: TIMING,
@@ -96,7 +98,7 @@ export class Single {
       forTerm: term(2),
       granted: true,
     } as const
-    for (const voter of this.raft.voters.slice(1)) this.receive(voter, reply)
+    for (const voter of this.raft.voters.nodes.slice(1)) this.receive(voter, reply)
     assert.equal(this.raft.role, 'candidate')
   }
 
@@ -109,7 +111,7 @@ export class Single {
   lead(): this {
     this.campaign()
     this.sync()
-    for (const voter of this.raft.voters.slice(1)) {
+    for (const voter of this.raft.voters.nodes.slice(1)) {
       if (this.raft.role !== 'leader') this.grant(voter)
     }
     assert.equal(this.raft.role, 'leader')

@@ -59,11 +59,12 @@ export function showMessage(message: Message<TestBatch>): string {
 export function showOperation(op: JournalOp): string {
   switch (op.kind) {
     case 'hard-state': {
-      const { term, votedFor, suspect } = op.state
-      return `term ${term}, vote ${votedFor ?? 'none'}${suspect ? ', suspect' : ''}`
+      const { term, votedFor, suspect, floor } = op.state
+      const rest = `${suspect ? ', suspect' : ''}${floor === undefined ? '' : `, floor ${show(floor)}`}`
+      return `term ${term}, vote ${votedFor ?? 'none'}${rest}`
     }
     case 'start-epoch':
-      return `M${op.epoch}`
+      return `M${op.epoch}${showVoters(op)}`
     case 'append':
       return `append ${showBatches(op.batches)}`
     case 'truncate':
@@ -77,7 +78,11 @@ export function showOperation(op: JournalOp): string {
   }
 }
 
-const showStart = ({ epoch, start }: EpochStart): string => `M${epoch}@${start}`
+const showVoters = ({ voters }: Pick<EpochStart, 'voters'>): string =>
+  voters === undefined ? '' : `{${voters.toString()}}`
+
+const showStart = (entry: EpochStart): string =>
+  `M${entry.epoch}@${entry.start}${showVoters(entry)}`
 
 const showBatches = (batches: readonly TestBatch[]): string =>
   `[${batches[0]!.baseOffset} ${batches.at(-1)!.nextOffset})`

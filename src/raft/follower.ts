@@ -15,7 +15,7 @@ import type {
 } from './messages.ts'
 import type { Replica } from './replica.ts'
 
-export class Following<B extends BatchRef> {
+export class Follower<B extends BatchRef> {
   readonly #replica: Replica<B>
   /** Who leads this term, alive or not: acknowledgements go there. */
   #leader: NodeId | undefined
@@ -82,14 +82,14 @@ export class Following<B extends BatchRef> {
   #take({ prev, starts, batches }: AppendRequest<B>): Position | undefined {
     const { log } = this.#replica
     let at = prev
-    for (const { epoch, start } of starts) {
+    for (const { epoch, start, voters } of starts) {
       assert(
         epoch > at.epoch && start === at.offset,
         () => `epoch start (${epoch}, ${start}) out of place`,
       )
       if (!log.hasEpoch(epoch)) {
         if (comparePositions(log.end, at) > 0 && !this.#cut(at)) return undefined
-        log.startEpoch(epoch)
+        log.startEpoch(epoch, voters)
       }
       at = { epoch, offset: start }
     }
@@ -143,6 +143,8 @@ export class Following<B extends BatchRef> {
         keep.offset >= commit.offset || this.#isOutlived,
         'an install in place of what is committed',
       )
+      // Law R7: the log may have held configurations between the two positions, which the reset forgets.
+      if (comparePositions(keep, at) > 0) this.#replica.raiseFloor(keep)
       this.#beginAnew({ logStart, begin, epochs, tombstonesRemovedBelow })
     }
     this.#verify(isWhole ? keep : at)
@@ -155,7 +157,7 @@ export class Following<B extends BatchRef> {
 
   /**
    * Law R5: the log begins anew where readers may begin, and the leader hears of it. It is empty from there on, also where this replica's
-   * bytes began later, and that is how the leader knows (`Leadership.mismatched`).
+   * bytes began later, and that is how the leader knows (`ProgressTracker.mismatched`).
    */
   forgetLog(): void {
     const { log } = this.#replica

@@ -8,9 +8,10 @@
 import type { NodeId } from '../base/brand.ts'
 import type { RaftTiming } from './timing.ts'
 
-export interface TurnOptions {
+export interface ElectionTimerOptions {
   readonly self: NodeId
-  readonly voters: readonly NodeId[]
+  /** The present voters, in preferred order. */
+  readonly voters: () => readonly NodeId[]
   readonly timing: RaftTiming
   /** Uniform in [0, 1). */
   readonly random: () => number
@@ -22,8 +23,8 @@ export interface TurnOptions {
 
 const DOUBLINGS_MAX = 4
 
-export class Turn {
-  readonly #options: TurnOptions
+export class ElectionTimer {
+  readonly #options: ElectionTimerOptions
   /** Of the last leader that was lost: its rank is not waited for. */
   #lost: NodeId | undefined
   #deadlineMs = Infinity
@@ -32,7 +33,7 @@ export class Turn {
   /** When this replica began to wait for its first turn. */
   #sinceMs: number | undefined
 
-  constructor(options: TurnOptions) {
+  constructor(options: ElectionTimerOptions) {
     this.#options = options
   }
 
@@ -124,7 +125,8 @@ export class Turn {
   }
 
   #before(): readonly NodeId[] {
-    const { self, voters } = this.#options
+    const { self } = this.#options
+    const voters = this.#options.voters()
     const before = voters.includes(self) ? voters.slice(0, voters.indexOf(self)) : voters
     return before.filter((voter) => voter !== this.#lost)
   }

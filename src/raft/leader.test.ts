@@ -13,7 +13,7 @@ import { ACK, at, kinds, NOW, Single, term } from './testing/single.ts'
 function leader(options: { voters?: number; logStart?: number } = {}): Single {
   const single = new Single(options).lead()
   single.sync()
-  for (const voter of single.raft.voters.slice(1)) single.send(voter)
+  for (const voter of single.raft.voters.nodes.slice(1)) single.send(voter)
   return single
 }
 

@@ -1,0 +1,17 @@
+// Voters for tests: node N votes in the directory `dN`.
+
+import { asNodeId } from '../../base/brand.ts'
+import type { Voter } from '../../base/voter.ts'
+import { VoterSet } from '../../base/voter-set.ts'
+
+export const directoryOf = (node: number): string => `d${node}`
+
+export const votersOf = (nodes: readonly number[]): Voter[] =>
+  nodes.map((node) => ({ nodeId: asNodeId(node), directoryId: directoryOf(node) }))
+
+export const voterSetOf = (current: readonly number[], next?: readonly number[]): VoterSet =>
+  new VoterSet(votersOf(current), next === undefined ? undefined : votersOf(next))
+
+/** The nodes 1 to `count`. */
+export const firstVoters = (count: number): VoterSet =>
+  voterSetOf(Array.from({ length: count }, (_, i) => i + 1))
