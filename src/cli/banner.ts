@@ -58,9 +58,10 @@ export function banner(facts: BannerFacts): string {
   return [...head, '', ...pasteLines(hostPort(bootstrap))].join('\n')
 }
 
-function raftText({ raft, peers = [] }: ClusterOptions): string {
+function raftText({ raft, peers }: ClusterOptions): string {
+  if (peers === undefined || peers.length === 1) return hostPort(raft)
   const ids = peers.map(({ nodeId }) => nodeId).toSorted((a, b) => a - b)
-  return `${hostPort(raft)} (${ids.length === 1 ? 'the only node' : `of the nodes ${ids.join(', ')}`})`
+  return `${hostPort(raft)} (founded by the nodes ${ids.join(', ')})`
 }
 
 /** `bootstrap` is `host:port`, or several with commas. */

@@ -7,15 +7,15 @@ import { CLUSTER_SECRET, readSecret, type SecretWorld } from './secret.ts'
 
 /** Fails (Failure) with what is wrong; says what is doubtful. */
 export async function clusterOptions(
-  nodeId: number,
-  { raft, peers, secretFile, lostDirectory }: StartCluster,
+  nodeId: number | undefined,
+  { secretFile, lostDirectory, ...addresses }: StartCluster,
   world: SecretWorld,
   isSecured: boolean,
 ): Promise<ClusterOptions> {
   const secret =
     secretFile === undefined ? {} : { secret: await readSecret(secretFile, CLUSTER_SECRET, world) }
   const lost = lostDirectory === undefined ? {} : { lostDirectory }
-  const cluster = { raft, peers, ...secret, ...lost }
+  const cluster = { ...addresses, ...secret, ...lost }
   const problem = clusterProblem(nodeId, cluster)
   if (problem !== undefined) throw usage(problem)
   for (const warning of clusterWarnings(cluster, isSecured)) world.say(`warning: ${warning}`)

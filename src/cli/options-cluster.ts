@@ -6,38 +6,49 @@ import type { Gathered, Given } from './options-gather.ts'
 import { parseAddress } from '../base/given-values.ts'
 import type { StartCluster } from './options-start.ts'
 
-/** Undefined where no peers are named. Fails (exit code 2) where parts of it are given that go with peers. */
-export function parseCluster(nodeId: number, gathered: Gathered): StartCluster | undefined {
+const RAFT_PORT = 9192
+
+/**
+ * Undefined for a standalone node. `kafkaHost`: the first advertised host, where a joining node listens unless it is told otherwise. Fails
+ * (exit code 2) if only settings are given that mean nothing without a Raft address.
+ */
+export function parseCluster(
+  { nodeId, kafkaHost }: { readonly nodeId: number | undefined; readonly kafkaHost: string },
+  gathered: Gathered,
+): StartCluster | undefined {
   const given = (key: string): Given | undefined => {
     const found = gathered.get(key)
     return found === undefined || found.text.trim() === '' ? undefined : found
   }
-  const peersGiven = given('peers')
-  const raftGiven = given('raft')
+  const [peersGiven, joinGiven] = [given('peers'), given('join')]
+  const [raft, advertisedRaft] = [given('raft'), given('advertised.raft')].map(
+    (address) => address && parseAddress(address.text, address.place),
+  )
   const secretFile = given('cluster.secret.file')
   const lostDirectory = given('lost.directory')
-  if (peersGiven === undefined) {
-    const needless = raftGiven ?? secretFile ?? lostDirectory
+  const peers = peersGiven && parsePeers(peersGiven)
+  const join = joinGiven?.text.split(',').map((part) => parseAddress(part.trim(), joinGiven.place))
+  const listed = peers?.find((peer) => peer.nodeId === (nodeId ?? (join ? undefined : 1)))
+  const own = raft ?? advertisedRaft ?? listed ?? (join && { host: kafkaHost, port: RAFT_PORT })
+  if (own === undefined && peersGiven !== undefined) {
+    throw usage(
+      `${peersGiven.place}: this node has id ${nodeId ?? 1}, which is not in the list; ` +
+        `add it as ${nodeId ?? 1}@host:port, or give one of the listed ids with --node-id`,
+    )
+  }
+  if (own === undefined) {
+    const needless = secretFile ?? lostDirectory
     if (needless === undefined) return undefined
     throw usage(
-      `${needless.place}: applies only to a cluster, but no peers are set; list all nodes with --peers ${nodeId}@host:port,…`,
+      `${needless.place}: applies only to a cluster; found one with --peers ${nodeId ?? 1}@host:port,…, ` +
+        'join one with --join host:port, or let other nodes join this one with --raft host:port',
     )
   }
-  const peers = parsePeers(peersGiven)
-  const raft =
-    raftGiven === undefined
-      ? peers.find((peer) => peer.nodeId === nodeId)
-      : parseAddress(raftGiven.text, raftGiven.place)
-  if (raft === undefined) {
-    throw usage(
-      `${peersGiven.place}: this node has id ${nodeId}, which is not in the list; ` +
-        `add it as ${nodeId}@host:port, or give one of the listed ids with --node-id`,
-    )
-  }
-  const { host, port } = raft
   return {
-    raft: { host, port },
-    peers,
+    raft: { host: own.host, port: own.port },
+    ...(advertisedRaft && { advertisedRaft }),
+    ...(peers && { peers }),
+    ...(join && { join }),
     secretFile: secretFile?.text,
     lostDirectory: lostDirectory?.text,
   }

@@ -119,7 +119,7 @@ num.partitions=4
     const options = optionsOf(file)
     assert.deepEqual([options.nodeId, options.dataDir, options.httpApi], [2, '/data', 'all'])
     assert.deepEqual(
-      options.cluster?.peers.map(({ nodeId, host, port }) => `${nodeId}@${host}:${port}`),
+      options.cluster?.peers?.map(({ nodeId, host, port }) => `${nodeId}@${host}:${port}`),
       ['1@a:9093', '2@b:9093', '3@c:9093'],
     )
     assert.equal(options.config['num.partitions'], '4')

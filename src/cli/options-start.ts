@@ -2,7 +2,7 @@
 
 import { startConfigDefinition } from '../base/config/listener-configs.ts'
 import type { LogLevel } from '../env/env.ts'
-import type { ClusterOptions, ClusterPeer } from '../server/cluster-options.ts'
+import type { ClusterOptions } from '../server/cluster-options.ts'
 import type { ChronikOptions } from '../server/options.ts'
 import { usage } from '../base/failure.ts'
 import type { Gathered, Given } from './options-gather.ts'
@@ -12,7 +12,8 @@ import { parseCluster } from './options-cluster.ts'
 import { HTTP_OFF, settingByKey } from './options.ts'
 
 export interface StartOptions {
-  readonly nodeId: number
+  /** Undefined: the node finds its id in its data directory or its options, or the cluster assigns one. */
+  readonly nodeId: number | undefined
   /** As given; relative to the working directory unless absolute. */
   readonly dataDir: string
   readonly listeners: readonly Listener[]
@@ -34,9 +35,7 @@ export interface StartOptions {
 }
 
 /** As ClusterOptions, but for the secret, which is read from its file. */
-export interface StartCluster {
-  readonly raft: Address
-  readonly peers: readonly ClusterPeer[]
+export interface StartCluster extends Omit<ClusterOptions, 'secret' | 'lostDirectory'> {
   /** As given; relative to the working directory unless absolute. */
   readonly secretFile: string | undefined
   /** See ClusterOptions. */
@@ -73,16 +72,20 @@ export function startOptions(gathered: Gathered, inContainer = false): StartOpti
   const configs = [...gathered]
     .filter(([key]) => startConfigDefinition(key) !== undefined && !heldElsewhere.includes(key))
     .map(([key, { text }]) => [key, text])
+  const listeners = parseListeners(
+    based('listeners', portBase),
+    gathered.get('advertised.listeners'),
+    gathered.get('listener.security.protocol.map'),
+    inContainer,
+    [...gathered.keys()].some(isListenerSecurity),
+  )
+  const givenId = gathered.has('node.id') ? Number(of('node.id').text) : undefined
+  const kafkaHost = listeners[0]?.advertisedHost ?? listeners[0]?.host ?? '127.0.0.1'
+  const cluster = parseCluster({ nodeId: givenId, kafkaHost }, gathered)
   return {
-    nodeId: Number(of('node.id').text),
+    nodeId: cluster === undefined ? Number(of('node.id').text) : givenId,
     dataDir: dataDir.text,
-    listeners: parseListeners(
-      based('listeners', portBase),
-      gathered.get('advertised.listeners'),
-      gathered.get('listener.security.protocol.map'),
-      inContainer,
-      [...gathered.keys()].some(isListenerSecurity),
-    ),
+    listeners,
     http: http.text === HTTP_OFF ? undefined : parseAddress(http.text, http.place),
     httpApi: of('http.api').text === 'all' ? 'all' : 'loopback',
     httpEncryption: of('http.encryption').text === 'required' ? 'required' : 'offered',
@@ -90,7 +93,7 @@ export function startOptions(gathered: Gathered, inContainer = false): StartOpti
     chaosReportsDir: of('chaos.reports.dir').text === '' ? undefined : of('chaos.reports.dir').text,
     httpTokenFile: of('http.token.file').text === '' ? undefined : of('http.token.file').text,
     firstUserFile: of('first.user.file').text === '' ? undefined : of('first.user.file').text,
-    cluster: parseCluster(Number(of('node.id').text), gathered),
+    cluster,
     rack: of('broker.rack').text === '' ? undefined : of('broker.rack').text,
     config: Object.fromEntries(configs) as Record<string, string>,
     log: {

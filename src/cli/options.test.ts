@@ -32,7 +32,7 @@ test('every setting has its own environment variable, and every flag its own nam
   const environments = settings.map(({ environment }) => environment)
   assert.equal(new Set(environments).size, environments.length)
   const flags = settings.flatMap(({ flag }) => (flag === undefined ? [] : [flag.name]))
-  assert.equal(new Set(flags).size, 14)
+  assert.equal(new Set(flags).size, 16)
 })
 
 test('with nothing set, a node binds loopback on the known ports', () => {
@@ -243,11 +243,25 @@ broker.rack = "r"
     })
     assert.equal(start(file).rack, 'r')
   })
+  test('a joining node has no id, and listens for Raft on its Kafka host by default', () => {
+    const { nodeId, cluster } = start({
+      flags: { '--join': ['a:1, b:2'], '--kafka': ['10.0.0.4:9092'] },
+    })
+    assert.equal(nodeId, undefined)
+    assert.deepEqual(cluster?.raft, { host: '10.0.0.4', port: 9192 })
+    assert.deepEqual(cluster.join, [
+      { host: 'a', port: 1 },
+      { host: 'b', port: 2 },
+    ])
+  })
   test('refusals say what to do', () => {
     const flags = (some: Record<string, string>) => () =>
       start({ flags: Object.fromEntries(Object.entries(some).map(([k, v]) => [k, [v]])) })
-    refused(flags({ '--raft': 'a:1' }), /--raft: .*no peers are set; .*--peers 1@host:port/)
-    refused(flags({ '--cluster-secret-file': 'x' }), /--cluster-secret-file: .*no peers/)
+    refused(flags({ '--join': 'a' }), /--join: a has no port/)
+    refused(
+      flags({ '--cluster-secret-file': 'x' }),
+      /--cluster-secret-file: .*--peers 1@.*--join.*--raft/,
+    )
     refused(flags({ '--peers': peers, '--node-id': '4' }), /--peers: .*id 4.*not in the list/)
     refused(flags({ '--peers': '127.0.0.1:9192' }), /is not a valid peer; .* list of id@host:port/)
     refused(flags({ '--peers': '1@a:1,' }), /"" is not a valid peer/)

@@ -83,15 +83,29 @@ export const processSettings = {
     default: '',
     importance: 'high',
     documentation:
-      'The address (host:port) on which this node listens for its peers. The default is the address that the peers setting ' +
-      'gives for this node. The node waits up to a minute for a host name to resolve to this machine.',
+      'The address (host:port) on which this node listens for the other nodes. The default is its advertised Raft address. A ' +
+      'standalone node that is started with this setting can be joined. The node waits up to a minute for a host name to ' +
+      'resolve to this machine.',
+  }),
+  'advertised.raft': stringConfig({
+    default: '',
+    documentation:
+      'The address (host:port) at which the other nodes reach this node. The default is its entry in peers, or else raft. ' +
+      "If join is set and neither is, it is port 9192 on the node's first advertised Kafka host.",
+  }),
+  join: listConfig({
+    default: [],
+    importance: 'high',
+    documentation:
+      'The Raft addresses (host:port) of one or more members of a running cluster. A node with an empty data directory joins ' +
+      'that cluster, which assigns its id unless node.id is set. Afterwards the node restarts without these members.',
   }),
   peers: listConfig({
     default: [],
     importance: 'high',
     documentation:
-      'All nodes of the cluster as id@host:port, including this one; use the same list on every node. If peers is not set, ' +
-      'the node is standalone. A peer may be given by host name, which is resolved for each connection.',
+      'The nodes that found the cluster, as id@host:port, including this one; use the same list on each of them, and keep it ' +
+      'when nodes join or leave. With join, a node that is not listed joins instead. A host name is resolved for each connection.',
   }),
   'cluster.secret.file': stringConfig({
     default: '',
@@ -128,7 +142,7 @@ export const processSettings = {
 } satisfies ConfigTable
 
 const flags: Readonly<Record<string, SettingFlag>> = {
-  'node.id': one('--node-id', '<id>', 'id of this node'),
+  'node.id': one('--node-id', '<id>', 'id of this node; with --join, the cluster assigns one'),
   'log.dirs': one('--data-dir', '<path>', 'directory that holds all data of the node'),
   listeners: many(
     '--kafka',
@@ -150,7 +164,21 @@ const flags: Readonly<Record<string, SettingFlag>> = {
     '<host:port>',
     'address on which this node listens for the other nodes (Raft)',
   ),
-  peers: one('--peers', '<id@host:port,...>', 'all nodes of the cluster, including this one'),
+  'advertised.raft': one(
+    '--advertised-raft',
+    '<host:port>',
+    'address at which the other nodes reach this node',
+  ),
+  peers: one(
+    '--peers',
+    '<id@host:port,...>',
+    'the nodes that found a new cluster, including this one',
+  ),
+  join: one(
+    '--join',
+    '<host:port,...>',
+    'join a running cluster through the Raft address of any member',
+  ),
   'cluster.secret.file': one(
     '--cluster-secret-file',
     '<path>',

@@ -30,9 +30,11 @@ export function realWorld(): StartWorld {
         : async (env) => (await import('./life-signs.ts')).lifeSigns(process.env, env),
     startNode: async ({ log: _, ...options }, env, signs): Promise<RunningNode> => {
       const { Chronik } = await import('../server/chronik.ts')
-      const { http, httpToken, firstUser, chaosReportsDir, cluster, rack, ...rest } = options
+      const { http, httpToken, firstUser, chaosReportsDir, cluster, rack, nodeId, ...rest } =
+        options
       const node = await Chronik.start({
         ...rest,
+        ...(nodeId === undefined ? {} : { nodeId }),
         ...(http === undefined ? {} : { http }),
         ...(httpToken === undefined ? {} : { httpToken }),
         ...(firstUser === undefined ? {} : { firstUser }),
@@ -47,6 +49,8 @@ export function realWorld(): StartWorld {
         tuneGarbageCollector()
       })
       return {
+        nodeId: node.nodeId,
+        removed: node.removed,
         listeners: node.listeners.map((listener) => ({
           name: listener.name,
           advertised: { host: listener.advertisedHost, port: listener.advertisedPort },

@@ -5,7 +5,7 @@ import { Failure } from '../base/failure.ts'
 
 /** What the root of a data directory may hold; anything else means that it is not one. */
 const OURS =
-  /^((chronik|replaced|suspect)\.json|damaged\.\d+|checkpoint|journal|logs|lock)([.-](tmp|journal))?$/
+  /^((chronik|members|replaced|suspect)\.json|damaged\.\d+|removed\.\d+\.[\w-]+|checkpoint|journal|logs|lock)([.-](tmp|journal))?$/
 
 /** The file that a running node holds locked. */
 export const LOCK_FILE = 'lock'

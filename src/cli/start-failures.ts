@@ -5,9 +5,10 @@ import { DiskError } from '../env/disk.ts'
 import type { Env } from '../env/env.ts'
 import { NetError } from '../env/network.ts'
 import { FormationError } from '../cluster/formation.ts'
+import { NodeRemovedError } from '../server/members/node-identity.ts'
 import { OptionsError } from '../server/options.ts'
 import { StoreError } from '../storage/store.ts'
-import { Failure } from '../base/failure.ts'
+import { Failure, usage } from '../base/failure.ts'
 import { type Container, explainVolume } from './container.ts'
 import { LOCK_FILE } from './reset.ts'
 import type { NodeOptions } from './options-start.ts'
@@ -18,6 +19,8 @@ export function explainStartFailure(
   options: NodeOptions,
   container?: Container,
 ): unknown {
+  // With this exit code, systemd does not start the node again.
+  if (error instanceof NodeRemovedError) return usage(error.message)
   const message =
     error instanceof NetError
       ? explainNet(error, options)
@@ -54,7 +57,9 @@ function explainNet(error: NetError, options: NodeOptions): string | undefined {
     http !== undefined && address === hostPort(http)
       ? 'choose another HTTP address with --http host:port, or disable HTTP with --http off'
       : cluster !== undefined && address === hostPort(cluster.raft)
-        ? 'give the node another Raft port in --peers, on every node'
+        ? cluster.peers === undefined
+          ? 'choose another Raft address with --raft host:port'
+          : 'give the node another Raft port in --peers, on every node'
         : 'choose another address with --kafka host:port, or move all ports with --port-base port'
   switch (error.code) {
     case 'EADDRINUSE':

@@ -7,9 +7,8 @@ import type { NodeId } from '../base/brand.ts'
 import { voterOf } from '../base/directory-id.ts'
 import type { LevelRange } from '../base/format-level.ts'
 import { VERSION } from '../base/version.ts'
-import type { Voter } from '../base/voter.ts'
 import type { Env } from '../env/env.ts'
-import type { Connection } from '../env/network.ts'
+import type { Connection, NetAddress } from '../env/network.ts'
 import { ProtocolError } from '../protocol/errors.ts'
 import { Reader } from '../protocol/reader.ts'
 import type { Store } from '../storage/store.ts'
@@ -23,7 +22,13 @@ import { type BuildFacts, PeerLevels } from './peer-levels.ts'
 import type { Encryption } from './transport/encryption.ts'
 import { StopOrder } from './stop-order.ts'
 import type { FrameNotes } from './transport/frames.ts'
-import { type Lane, type NodeIdentity, type PeerAddress, Transport } from './transport/transport.ts'
+import {
+  type Lane,
+  type NodeIdentity,
+  type PeerAddress,
+  type PeerState,
+  Transport,
+} from './transport/transport.ts'
 
 export interface ClusterTiming {
   readonly heartbeatMs: number
@@ -87,14 +92,13 @@ export class ClusterNode {
   readonly stopOrder: StopOrder
   readonly #levels: PeerLevels
   readonly #upSinceMs = new Map<NodeId, number>()
-  readonly #memberListeners = new Set<() => void>()
   #peers: readonly NodeId[]
-  #members: readonly Voter[] = []
   #fitness: Fitness | undefined
   #transport: Transport | undefined
   #liveness: Liveness | undefined
   #formation: Formation | undefined
   #onClient: ((from: NodeId, connection: Connection) => void) | undefined
+  #onMemberRequest: ((from: NodeIdentity, connection: Connection) => void) | undefined
 
   /** A node by itself is complete with this; one of several then joins the others. */
   constructor({ env, nodeId, store, peers, levels }: ClusterNodeOptions) {
@@ -137,6 +141,7 @@ export class ClusterNode {
           this.#levels.peerUp(peer.nodeId)
           this.stopOrder.peerUp(peer.nodeId)
           liveness.transportUp(peer)
+          this.#formation?.announceMembers([peer.nodeId])
         },
         onPeerDown: (peer) => {
           this.#formation?.peerDown(peer.nodeId)
@@ -145,6 +150,10 @@ export class ClusterNode {
           liveness.transportDown(peer.nodeId)
         },
         onDrain: (peer) => handlers.onDrain(peer),
+        onMemberRequest: (from, connection) => {
+          if (this.#onMemberRequest === undefined) return connection.destroy()
+          this.#onMemberRequest(from, connection)
+        },
         onClient: (from, connection) => {
           if (this.#onClient === undefined || !this.#counts(from)) return connection.destroy()
           this.#onClient(from.nodeId, connection)
@@ -205,25 +214,15 @@ export class ClusterNode {
     return this.#peers
   }
 
-  /** All nodes with their directory ids, this one included. Empty until the cluster is formed, and on a node without a Raft port. */
-  get members(): readonly Voter[] {
-    return this.#members
-  }
-
-  /** A node that is no longer listed goes down before the listeners are called; frames to it are refused from then on. */
-  setMembers(members: readonly (Voter & PeerAddress)[]): void {
-    const others = members.filter(({ nodeId }) => nodeId !== this.nodeId)
-    this.#members = members.map(({ nodeId, directoryId }) => ({ nodeId, directoryId }))
-    this.#peers = others.map(({ nodeId }) => nodeId)
+  /** A node that is no longer listed goes down, and frames to it are refused from then on. */
+  setPeers(peers: readonly PeerAddress[]): void {
+    this.#peers = peers.map(({ nodeId }) => nodeId)
     this.#liveness?.setPeers(this.#peers)
-    this.#transport?.setPeers(others)
-    for (const listener of [...this.#memberListeners]) listener()
+    this.#transport?.setPeers(peers)
   }
 
-  /** Calls the listener after `peers` and `members` have changed. Returns the function that removes it. */
-  onMembersChanged(listener: () => void): () => void {
-    this.#memberListeners.add(listener)
-    return () => void this.#memberListeners.delete(listener)
+  peerStates(): readonly PeerState[] {
+    return this.#transport?.peers() ?? []
   }
 
   /** Who lives, and what the nodes claim to lead; undefined on a node by itself, and before it has joined the others. */
@@ -284,6 +283,17 @@ export class ClusterNode {
   connectClient(to: NodeId, timeoutMs: number): Promise<Connection> {
     assert(this.#transport !== undefined, 'a node by itself has no other to connect to')
     return this.#transport.connectClient(to, timeoutMs)
+  }
+
+  /** Sets the handler of membership connections; until then they are closed at once. */
+  takeMemberRequests(handler: (from: NodeIdentity, connection: Connection) => void): void {
+    this.#onMemberRequest = handler
+  }
+
+  /** A connection for one membership request. Fails with NetError. */
+  connectMember(address: NetAddress, timeoutMs: number): Promise<Connection> {
+    assert(this.#transport !== undefined, 'a standalone node has no Raft listener')
+    return this.#transport.connectMember(address, timeoutMs)
   }
 
   #hasRoomForCall(to: NodeId): boolean {

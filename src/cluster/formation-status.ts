@@ -1,7 +1,9 @@
 // What the nodes of a cluster tell each other of themselves while it forms, and when one of them comes with a new disk.
 
+import { type MemberList, parseMemberList } from './membership/member-list.ts'
+
 export const STATUS_VERSION = 1
-const STATUS_BYTES_MAX = 64 * 1024
+const STATUS_BYTES_MAX = 1024 * 1024
 
 /** One node's word about itself. */
 export interface FormationStatus {
@@ -21,6 +23,8 @@ export interface FormationStatus {
   readonly replaced: readonly string[]
   /** Its directory is new and wants to take the place of a lost one under this id; others know of it before it does. */
   readonly asks: string | null
+  /** From `Level.MEMBERSHIP` on: the present members, where `formed` has the founders. */
+  readonly members?: MemberList
 }
 
 export function encodeStatus(status: FormationStatus): Uint8Array {
@@ -42,7 +46,7 @@ export function decodeStatus(body: Uint8Array): FormationStatus {
   const value: unknown = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(body))
   if (!isRecord(value))
     throw new Error('a peer sent a cluster formation message that is not a JSON object')
-  const { version, peers, formed, lost, whole, replaced, asks } = value
+  const { version, peers, formed, lost, whole, replaced, asks, members } = value
   if (version !== STATUS_VERSION)
     throw new Error(
       `a peer sent a cluster formation message of the unknown version ${String(version)}`,
@@ -52,7 +56,8 @@ export function decodeStatus(body: Uint8Array): FormationStatus {
   if (typeof whole !== 'boolean') throw invalidField('whole')
   if (!isTexts(replaced)) throw invalidField('replaced')
   if (asks !== null && typeof asks !== 'string') throw invalidField('asks')
-  const said = { version, peers, lost, whole, replaced, asks }
+  const list = members === undefined ? {} : { members: parseMemberList(members) }
+  const said = { version, peers, lost, whole, replaced, asks, ...list }
   if (formed === null) return { ...said, formed }
   if (!isRecord(formed) || typeof formed['clusterId'] !== 'string' || !isPairs(formed['voters'])) {
     throw invalidField('formed')

@@ -316,7 +316,7 @@ test('an empty node that the cluster does not name is refused', async () => {
   const old = new Founder(1, addresses(1, 2, 3), { formed: formed(1) }).start()
   const stranger = new Founder(4, addresses(1, 2, 3, 4)).start()
   await talk([old, stranger])
-  assert.match(stranger.refusal, /was formed by the nodes 1, 2, 3; node 4 is not one of them/)
+  assert.match(stranger.refusal, /has the nodes 1, 2, 3; node 4 is not one of them/)
 })
 
 test('a node of a formed cluster keeps to its list of nodes; their addresses may change', async () => {
@@ -390,7 +390,7 @@ const WRONG: Readonly<Record<string, Uint8Array>> = {
   'replaced by a number': statement({ replaced: [7] }),
   'replaced, but a text': statement({ replaced: 'd1+1.x' }),
   'asks for a number': statement({ asks: 7 }),
-  'far too much': statement({ peers: 'x'.repeat(64 * 1024) }),
+  'far too much': statement({ peers: 'x'.repeat(1024 * 1024) }),
 }
 
 for (const [what, body] of Object.entries(WRONG)) {

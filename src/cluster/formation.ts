@@ -1,8 +1,8 @@
-// How a cluster comes to be, from a static list of peers (law R6), and never twice. A node whose directory is empty tells
-// every listed peer so. Only when all of them, this node included, are empty and have the same list, the lowest id draws the
-// cluster's id and fixes the voters with their directory ids, durably; the others take that over. A node that finds a
-// formed cluster joins only if that cluster names its directory: one that was emptied must not vote with amnesia. Where the old
-// one is lost for good, it can take its place (`new-disk.ts`).
+// How a cluster is founded from a static list of peers (law R6), and never twice. A node whose directory is empty tells every listed peer
+// so. Only when all of them, this node included, are empty and have the same list, the lowest id draws the cluster id and fixes the
+// initial metadata voters with their directory ids, durably; the others adopt that. A node that finds a formed cluster adopts it only if
+// the cluster names its directory, as a founder or as a member that joined: one that was emptied must not vote with amnesia. If the old
+// directory is permanently lost, the new one can take its place (`new-disk.ts`).
 
 import { asNodeId, type NodeId } from '../base/brand.ts'
 import { generationOf, isSuccessor, voterOf } from '../base/directory-id.ts'
@@ -15,6 +15,8 @@ import {
   type FormationStatus,
   STATUS_VERSION,
 } from './formation-status.ts'
+import { memberOf } from './membership/member-list.ts'
+import type { MemberTable } from './membership/membership.ts'
 import { newDiskStep } from './new-disk.ts'
 import type { NodeIdentity, PeerAddress } from './transport/transport.ts'
 
@@ -30,7 +32,7 @@ export class PlaceTaken extends Error {
 
 export interface FormedCluster {
   readonly clusterId: string
-  /** Of the metadata log, in preferred order. */
+  /** The founders: the initial voters of the metadata log, in preferred order. */
   readonly voters: readonly Voter[]
 }
 
@@ -38,8 +40,10 @@ export interface FormationOptions {
   readonly timers: Timers
   readonly log: Logger
   readonly self: { readonly nodeId: NodeId } & Pick<Store, 'directoryId' | 'presentId'>
-  /** All listed peers, this node included. */
+  /** The nodes that found the cluster, this node included. */
   readonly peers: readonly PeerAddress[]
+  /** Once it has a list of members, that list replaces `peers`, and this node founds no cluster. */
+  readonly membership?: Pick<MemberTable, 'list' | 'clusterId' | 'merge'>
   /** What this node's directory holds. */
   readonly formed: FormedCluster | undefined
   /** The directory holds nothing because it lost what it held (law R5): it can only be told which cluster it belongs to. */
@@ -104,6 +108,8 @@ export class Formation {
   /** Whatever a peer says, it is answered while this node knows more than it. Throws on what is no status. */
   receive(from: NodeIdentity, body: Uint8Array): void {
     const status = decodeStatus(body)
+    // First: a replacement disk must wait for every member that the sender knows.
+    if (status.members !== undefined) this.#options.membership?.merge(status.members)
     if (status.asks !== null) void this.#accept(from, status.asks)
     this.#lookForSuccessor(status)
     if (this.#formed !== undefined) {
@@ -114,6 +120,30 @@ export class Formation {
     this.#consider()
   }
 
+  /** Sends this node's list of members, if it has one. */
+  announceMembers(to: readonly NodeId[]): void {
+    if (this.#formed === undefined || this.#options.membership?.list === undefined) return
+    for (const node of to) this.#sayTo(node)
+  }
+
+  /** For a standalone node that has opened a Raft listener, whose cluster id only the metadata knows. Instead of `run`. */
+  setFormed(cluster: FormedCluster): void {
+    this.#formed = cluster
+  }
+
+  get #others(): NodeId[] {
+    const { self, peers, membership } = this.#options
+    return (membership?.list?.members ?? peers)
+      .map(({ nodeId }) => nodeId)
+      .filter((nodeId) => nodeId !== self.nodeId)
+  }
+
+  /** The directory id by which the cluster knows the node; undefined: it is no member. */
+  #directoryOf(node: NodeId, founders: readonly Voter[]): string | undefined {
+    const list = this.#options.membership?.list
+    return (list?.members ?? founders).find(({ nodeId }) => nodeId === node)?.directoryId
+  }
+
   /** For a peer that must not take part: it learns why. */
   turnAway(node: NodeId): void {
     this.#sayTo(node)
@@ -122,8 +152,8 @@ export class Formation {
   /** A new disk of the peer: it is told that this node knows of it once that is durable. */
   async #accept({ nodeId, directoryId }: NodeIdentity, as: string): Promise<void> {
     const { store, log } = this.#options
-    const voter = this.#formed?.voters.find((one) => one.nodeId === nodeId)
-    const isItsOwn = voter === undefined || voter.directoryId === voterOf(as)
+    const voter = this.#directoryOf(nodeId, this.#formed?.voters ?? [])
+    const isItsOwn = voter === undefined || voter === voterOf(as)
     if (!isSuccessor(as, directoryId) || !isItsOwn) return
     if (store.replacedDirectories.current(voterOf(as)) !== as) {
       log.warn('a replacement disk is taking the place of a lost one', {
@@ -164,9 +194,7 @@ export class Formation {
   }
 
   #say(): void {
-    for (const { nodeId } of this.#options.peers) {
-      if (nodeId !== this.#options.self.nodeId) this.#sayTo(nodeId)
-    }
+    for (const nodeId of this.#others) this.#sayTo(nodeId)
     if (this.#rounds++ % (COMPLAIN_EVERY_MS / SAY_EVERY_MS) === 0) this.#complain()
     this.#consider()
     if (this.#done === undefined) return
@@ -174,6 +202,7 @@ export class Formation {
   }
 
   #sayTo(node: NodeId): void {
+    const members = this.#formed && this.#options.membership?.list
     this.#options.send(
       node,
       encodeStatus({
@@ -184,6 +213,7 @@ export class Formation {
         whole: this.#formed !== undefined && this.#options.isWhole(),
         replaced: this.#options.store.replacedDirectories.all,
         asks: this.#asks ?? null,
+        ...(members === undefined ? {} : { members }),
       }),
     )
   }
@@ -196,14 +226,12 @@ export class Formation {
 
   /** Undefined: this node belongs to none yet. */
   get clusterId(): string | undefined {
-    return this.#formed?.clusterId
+    return this.#formed?.clusterId ?? this.#options.membership?.clusterId
   }
 
   /** The peers that have not said anything yet. */
   get missing(): NodeId[] {
-    return this.#options.peers
-      .map(({ nodeId }) => nodeId)
-      .filter((nodeId) => nodeId !== this.#options.self.nodeId && !this.#said.has(nodeId))
+    return this.#others.filter((nodeId) => !this.#said.has(nodeId))
   }
 
   /** Why a new disk has not taken the place of the lost one yet. */
@@ -238,7 +266,7 @@ export class Formation {
         { lost: lost.join(', ') },
       )
     }
-    if (missing.length === 0) return
+    if (missing.length === 0 || this.#options.membership?.list !== undefined) return
     this.#options.log.warn(
       'the cluster is not formed yet: all nodes must be up for the first start',
       {
@@ -249,14 +277,18 @@ export class Formation {
 
   #consider(): void {
     if (this.#done === undefined || this.#adopting) return
-    const { self, peers } = this.#options
+    const { self, peers, membership } = this.#options
+    const list = membership?.list
+    if (list !== undefined && memberOf(list, self.nodeId) === undefined) {
+      return this.#refuseNonMember(list.clusterId, list.members)
+    }
     for (const { status } of this.#said.values()) {
       if (status.formed !== null) {
         this.#join(status.formed)
         return
       }
     }
-    if (this.#options.lost === true) return
+    if (this.#options.lost === true || list !== undefined) return
     const others = peers.filter(({ nodeId }) => nodeId !== self.nodeId)
     if (others.some(({ nodeId }) => nodeId < self.nodeId)) return
     const voters: Voter[] = [{ nodeId: self.nodeId, directoryId: self.directoryId }]
@@ -281,33 +313,30 @@ export class Formation {
     const { self } = this.#options
     const voters = pairs.map(([nodeId, directoryId]) => ({ nodeId: asNodeId(nodeId), directoryId }))
     const cluster = { clusterId, voters }
-    const known = voters.find(({ nodeId }) => nodeId === self.nodeId)
-    if (known === undefined) {
-      this.#fail(
-        `the cluster ${clusterId} was formed by the nodes ${voters.map(({ nodeId }) => nodeId).join(', ')}; ` +
-          `node ${self.nodeId} is not one of them, and nodes can't be added yet`,
-      )
-      return
-    }
-    if (known.directoryId !== self.directoryId) {
-      this.#takePlaceOf(known.directoryId)
-      return
-    }
+    const known = this.#directoryOf(self.nodeId, voters)
+    if (known === undefined) return this.#refuseNonMember(clusterId, voters)
+    if (known !== self.directoryId) return this.#takePlaceOf(known)
     const problem = this.#listProblem(cluster)
     if (problem !== undefined) this.#fail(problem.message)
     else this.#adopt(cluster)
   }
 
+  #refuseNonMember(clusterId: string, members: readonly Voter[]): void {
+    this.#fail(
+      `the cluster ${clusterId} has the nodes ${members.map(({ nodeId }) => nodeId).join(', ')}; ` +
+        `node ${this.#options.self.nodeId} is not one of them. --peers only founds a cluster: add a node with --join`,
+    )
+  }
+
   #takePlaceOf(voter: string): void {
-    const { self, peers, lostDirectory, store } = this.#options
-    const others = peers.map(({ nodeId }) => nodeId).filter((nodeId) => nodeId !== self.nodeId)
+    const { self, lostDirectory, store } = this.#options
     const step = newDiskStep({
       nodeId: self.nodeId,
       own: self.presentId,
       voter,
       lost: lostDirectory,
       lossAccepted: this.#lossAccepted,
-      others: new Map(others.map((nodeId) => [nodeId, this.#said.get(nodeId)?.status])),
+      others: new Map(this.#others.map((nodeId) => [nodeId, this.#said.get(nodeId)?.status])),
     })
     this.#waitsFor = step.kind === 'wait' || step.kind === 'ask' ? step.why : undefined
     this.#lacksMajority = 'lacksMajority' in step
@@ -322,6 +351,7 @@ export class Formation {
   }
 
   #listProblem({ clusterId, voters }: FormedCluster): FormationError | undefined {
+    if (this.#options.membership?.list !== undefined) return undefined
     const formedBy = voters.map(({ nodeId }) => nodeId).toSorted((a, b) => a - b)
     const listed = this.#options.peers.map(({ nodeId }) => nodeId).toSorted((a, b) => a - b)
     if (formedBy.join() === listed.join()) return undefined
@@ -348,9 +378,7 @@ export class Formation {
     this.#timer?.cancel()
     this.#options.log.info('the cluster is formed', { event: 'node', cluster: cluster.clusterId })
     // The others wait for this word.
-    for (const { nodeId } of this.#options.peers) {
-      if (nodeId !== this.#options.self.nodeId) this.#sayTo(nodeId)
-    }
+    for (const nodeId of this.#others) this.#sayTo(nodeId)
     const done = this.#done
     this.#settled()
     done?.(cluster)

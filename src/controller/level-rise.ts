@@ -60,8 +60,8 @@ export class LevelRise {
     if (next === levelOf(image) || controller.controllerId !== nodeId) return
     const delayMs = controller.brokerConfigs()['chronik.upgrade.delay.ms']
     const nowMs = env.clock.monotonicMs()
-    const isDue = [...image.brokers.values()].every(
-      (broker) => nowMs - (buildOf(broker.nodeId)?.knownSinceMs ?? nowMs) >= delayMs,
+    const isDue = [...image.members.keys()].every(
+      (member) => nowMs - (buildOf(member)?.knownSinceMs ?? nowMs) >= delayMs,
     )
     if (delayMs >= 0 && isDue) void this.#raise(next)
   }

@@ -1,5 +1,5 @@
-// Which level of formats could be in force, as far as the nodes' builds go (`base/format-level.ts`). It rises only while every registered
-// node is connected and knows the next one: a node that is away may come back as the build that it was.
+// Which level of formats could be in force, as far as the nodes' builds go (`base/format-level.ts`). It rises only while every
+// member is connected and knows the next one: a node that is away may come back as the build that it was.
 
 import type { NodeId } from '../base/brand.ts'
 import { isKnown, LEVEL_FEATURE, type LevelRange, rangeText } from '../base/format-level.ts'
@@ -14,15 +14,15 @@ export type BuildOf = (
   node: NodeId,
 ) => { readonly levels: LevelRange; readonly version: string | null } | undefined
 
-type Nodes = Pick<MetadataImage, 'brokers' | 'features'>
+type Nodes = Pick<MetadataImage, 'members' | 'features'>
 
 /** Why formats of this level can't be written yet, and what to do; undefined: every node is there and knows them. */
 export function levelObstacle(
-  { brokers }: Nodes,
+  { members }: Nodes,
   level: number,
   buildOf: BuildOf,
 ): string | undefined {
-  const nodes = [...brokers.values()].map(({ nodeId }) => ({ nodeId, build: buildOf(nodeId) }))
+  const nodes = [...members.keys()].map((nodeId) => ({ nodeId, build: buildOf(nodeId) }))
   const away = nodes.filter(({ build }) => build === undefined).map(({ nodeId }) => nodeId)
   if (away.length > 0) {
     return (

@@ -224,11 +224,11 @@ function refusalLog({ clock, log }: Env): (client: string, reason: string) => vo
 
 /** Names under which the node may be asked: those that it listens on, or gives to others. */
 function namesOf(options: ChronikOptions, httpHost: string): ReadonlySet<string> {
-  const { nodeId = 1, listeners = [], cluster } = options
+  const { listeners = [], cluster } = options
   const names = [
     httpHost,
     ...listeners.map(({ host, advertisedHost }) => advertisedHost ?? host),
-    ...(cluster?.peers ?? []).filter((peer) => peer.nodeId === nodeId).map(({ host }) => host),
+    ...(cluster?.advertisedRaft === undefined ? [] : [cluster.advertisedRaft.host]),
   ]
   return new Set(names.map((name) => name.toLowerCase()))
 }

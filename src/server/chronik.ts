@@ -1,8 +1,7 @@
 // The composition root: one node put together from its parts, for the command line, for programs that embed it, and for the
 // simulator. Everything it needs of the world comes through `env`.
 
-import { asNodeId } from '../base/brand.ts'
-import { resolveBrokerConfigs } from '../base/config/resolve.ts'
+import { type ConfigTexts, resolveBrokerConfigs } from '../base/config/resolve.ts'
 import { KNOWN_LEVELS } from '../base/format-level.ts'
 import { Metrics } from '../base/metrics/registry.ts'
 import { Broker, type BrokerOptions } from '../broker/broker.ts'
@@ -26,6 +25,9 @@ import { nodeCertificates } from './encrypted-listeners.ts'
 import { Leaving } from './leaving.ts'
 import type { ListenerCertificates } from './listener-certificates.ts'
 import { clusterEncryption } from './cluster-options.ts'
+import { joinCluster } from './members/join.ts'
+import { identify } from './members/node-identity.ts'
+import { IdentityChanged } from './members/removal-watch.ts'
 import { clusterAdmin } from './open-admin.ts'
 import { type Known, openMetadata } from './open-metadata.ts'
 import { openReplication } from './replication.ts'
@@ -59,6 +61,9 @@ import { advertise, type NodeListener, register } from './registering.ts'
 export type { NodeListener }
 
 interface Parts {
+  readonly nodeId: number
+  /** Resolves when the node was removed from its cluster and has closed everything but HTTP. */
+  readonly removed: Promise<void>
   readonly listeners: readonly NodeListener[]
   readonly http: { readonly host: string; readonly port: number } | undefined
   readonly controller: MetadataView
@@ -77,6 +82,12 @@ const LEAVE_MS_MAX = 1_000
 
 /** A running node. */
 export class Chronik {
+  readonly nodeId: number
+  /**
+   * Resolves when the node was removed from its cluster and has stopped serving. It keeps only its HTTP port, where `/readyz` says so,
+   * until `stop`.
+   */
+  readonly removed: Promise<void>
   readonly listeners: readonly NodeListener[]
   /** Undefined where HTTP is off. */
   readonly http: { readonly host: string; readonly port: number } | undefined
@@ -97,6 +108,8 @@ export class Chronik {
   #stopping: Promise<void> | undefined
 
   private constructor(parts: Parts) {
+    this.nodeId = parts.nodeId
+    this.removed = parts.removed
     this.listeners = parts.listeners
     this.http = parts.http
     this.clusterId = parts.controller.image.clusterId
@@ -118,17 +131,21 @@ export class Chronik {
   }
 
   /**
-   * Starts a node; resolves when it serves. Fails with OptionsError, with NetError where a port can't be taken, with
+   * Starts a node; resolves when it serves. Fails with OptionsError, NodeRemovedError, NetError where a port can't be taken, or
    * DiskError or FormatError where the data directory can't be used; nothing is left open then.
    */
   static async start(options: ChronikOptions = {}): Promise<Chronik> {
-    for (;;) {
-      const closing = new Closing()
+    const given = checkOptions(options)
+    const world = options.env ?? (await realEnv())
+    const closing = new Closing()
+    const dataDir = options.dataDir ?? (await ownDirectory(closing))
+    for (const mark = closing.mark(); ;) {
       try {
-        return new Chronik(await startParts(options, closing))
+        return new Chronik(await startParts(options, { world, dataDir, given }, closing))
       } catch (error) {
-        await closing.run()
-        if (!(error instanceof PlaceTaken)) throw error
+        const startsAgain = error instanceof PlaceTaken || error instanceof IdentityChanged
+        await closing.run(startsAgain ? mark : 0)
+        if (!startsAgain) throw error
       }
     }
   }
@@ -153,13 +170,20 @@ export class Chronik {
   }
 }
 
-async function startParts(options: ChronikOptions, closing: Closing): Promise<Parts> {
-  const { nodeId: id = 1, listeners = DEFAULT_LISTENERS, levels = KNOWN_LEVELS } = options
-  const nodeId = asNodeId(id)
-  const given = checkOptions(options)
+/** What stays the same when a start begins again under another identity. */
+interface StartBasis {
+  readonly world: Env
+  readonly dataDir: string
+  readonly given: ConfigTexts
+}
+
+/** The first half of a start: HTTP, storage, and the node's place in its cluster. */
+async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Closing) {
+  const { world, dataDir, given } = basis
+  const { nodeId, options, file, isJoining } = await identify(asked, world, dataDir)
+  const { listeners = DEFAULT_LISTENERS, levels = KNOWN_LEVELS } = options
   const metrics = new Metrics()
   const startConfig = resolveBrokerConfigs({ staticBroker: given })
-  const world = options.env ?? (await realEnv())
   const trail = auditTrail(startConfig, { nodeId, metrics, clock: world.clock })
   const known: Known = { broker: Promise.withResolvers() }
   const { env, events } = watched({ ...world, log: trail.watch(world.log) }, options, known)
@@ -175,23 +199,43 @@ async function startParts(options: ChronikOptions, closing: Closing): Promise<Pa
   )
   known.http = http
   closing.add('http', () => http.close())
-  const dataDir = options.dataDir ?? (await ownDirectory(closing))
+  const whenRemoved = closing.mark()
   const staticConfigs = staticConfigTexts(given, { nodeId, dataDir, listeners, rack: options.rack })
   const config = resolveBrokerConfigs({ staticBroker: staticConfigs })
 
   declareDiskMetrics(metrics, env, dataDir)
-  const store = await openStorage(options, { env, dataDir, config, metrics, levels })
+  const store = await openStorage(options, { env, dataDir, config, metrics, levels, file })
   closing.add('storage', () => store.close())
+  const encryption = clusterEncryption(config['chronik.cluster.encryption'], listeners)
+  if (isJoining && asked.cluster !== undefined) {
+    const onWaiting = (reason: string): void => http.waitsForNodes(() => reason)
+    await joinCluster(asked, asked.cluster, { env, dataDir, store, encryption, file, onWaiting })
+    throw new IdentityChanged()
+  }
   checkNodeId(store, nodeId, dataDir)
 
   const replication = await openReplication({
-    ...{ env, nodeId, store, dataDir, levels, closing },
+    ...{ env, nodeId, store, dataDir, levels, closing, file, encryption },
     cluster: options.cluster,
-    encryption: clusterEncryption(config['chronik.cluster.encryption'], listeners),
     newClusterId: () => newUuid(env.random),
     observer: options.observer,
     onWaiting: (reason) => http.waitsForNodes(reason),
   })
+  return {
+    ...{ nodeId, options, listeners, levels, metrics, trail, known, env, events, authorizer },
+    ...{ certificates, http, whenRemoved, staticConfigs, config, store, replication },
+  }
+}
+
+async function startParts(
+  asked: ChronikOptions,
+  basis: StartBasis,
+  closing: Closing,
+): Promise<Parts> {
+  const { dataDir } = basis
+  const member = await openMember(asked, basis, closing)
+  const { nodeId, options, listeners, levels, metrics, trail, known, env, events } = member
+  const { authorizer, certificates, http, staticConfigs, config, store, replication } = member
   const { node, isCluster } = replication
   const { host, log, losses, controller } = await openMetadata(
     { ...replication, env, nodeId, store, metrics, staticConfigs, levels, closing, http },
@@ -226,6 +270,7 @@ async function startParts(options: ChronikOptions, closing: Closing): Promise<Pa
     listeners: bound,
     http: http.address,
     options,
+    unlessRemoved: replication.unlessRemoved,
   })
   await makeFirstUser({ env, controller, closing, listeners: bound }, options.firstUser)
   dropOrphans({ env, store, host, controller })
@@ -246,7 +291,14 @@ async function startParts(options: ChronikOptions, closing: Closing): Promise<Pa
   closing.add('readiness', () => http.leave())
   closing.add('happenings', logHappenings(parts))
   env.log.info('serving', { event: 'node', node: nodeId, cluster: controller.image.clusterId })
-  return { ...parts, ...http.shown, listeners: bound, tiers: cleaner, leaving, closing }
+  const removed = replication.removed.then(async () => {
+    const reason = `node ${nodeId} was removed from its cluster and can be switched off`
+    env.log.warn('this node was removed from its cluster and stops serving', { event: 'node' })
+    const failure = await closing.run(member.whenRemoved)
+    if (failure !== undefined) env.log.error(failure.message)
+    http.notReady(() => reason)
+  })
+  return { ...parts, ...http.shown, listeners: bound, tiers: cleaner, leaving, closing, removed }
 }
 
 function openGroups(

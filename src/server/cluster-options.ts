@@ -1,7 +1,10 @@
-// Which nodes form a cluster with this one, and what a list of them must look like. The list is the same on every node
-// (law R6): a cluster forms only when all of them are empty and agree on it.
+// How a node founds or joins a cluster, and which options for that can work. The list of founders is the same on every founder (law R6):
+// a cluster forms only when all of them are empty and agree on it.
 
+import { asNodeId } from '../base/brand.ts'
 import { hostPort, isLoopback, isWildcard } from '../base/hosts.ts'
+import { isSameAddress } from '../cluster/membership/member-list.ts'
+import type { PeerAddress } from '../cluster/transport/transport.ts'
 import type { Encryption } from '../cluster/transport/encryption.ts'
 import { encrypts, type SecurityProtocol } from '../security/security-protocol.ts'
 
@@ -24,7 +27,10 @@ export interface ClusterOptions {
    * do not change this list. Without `peers` and `join`, an empty directory founds a cluster of one node that others can join.
    */
   readonly peers?: readonly ClusterPeer[]
-  /** Raft addresses of any members of a running cluster, through which an empty directory joins it. */
+  /**
+   * Raft addresses of any members of a running cluster, through which an empty directory joins it. Together with `peers`, all nodes can
+   * have the same options: a node that `peers` lists, by its id or else by its address, is that founder, and any other node joins.
+   */
   readonly join?: readonly RaftAddress[]
   /** Shared by all nodes; a peer that does not prove that it knows it is refused. Needed unless all is loopback. */
   readonly secret?: string
@@ -36,18 +42,47 @@ export interface ClusterOptions {
   readonly lostDirectory?: string
 }
 
-/** As many nodes as vote on the cluster's metadata. */
+/** All founders vote on the cluster's metadata at first. */
 export const PEERS_MAX = 7
 export const SECRET_LENGTH_MIN = 16
 
+/** This node's entry in `peers`: by its id if one is given, otherwise by its address. Undefined: it is no founder. */
+export function founderOf(
+  nodeId: number | undefined,
+  { raft, advertisedRaft, peers = [], join }: Omit<ClusterOptions, 'secret' | 'lostDirectory'>,
+): ClusterPeer | undefined {
+  const address = advertisedRaft ?? (join === undefined ? undefined : raft)
+  if (nodeId === undefined && address !== undefined) {
+    return peers.find((peer) => isSameAddress(peer, address))
+  }
+  return peers.find((peer) => peer.nodeId === (nodeId ?? 1))
+}
+
+/** Where the other nodes reach this one. `nodeId`: as given in the options. */
+export function raftAddressOf(nodeId: number | undefined, cluster: ClusterOptions): RaftAddress {
+  const { host, port } = cluster.advertisedRaft ?? founderOf(nodeId, cluster) ?? cluster.raft
+  return { host, port }
+}
+
+export const foundersOf = ({ peers = [] }: ClusterOptions): PeerAddress[] =>
+  peers.map(({ nodeId, host, port }) => ({ nodeId: asNodeId(nodeId), host, port }))
+
 /** What is wrong with the options of a cluster and what to do about it; undefined where nothing is. */
-export function clusterProblem(nodeId: number, cluster: ClusterOptions): string | undefined {
-  return listProblem(cluster.peers ?? []) ?? ownProblem(nodeId, cluster) ?? secretProblem(cluster)
+export function clusterProblem(
+  nodeId: number | undefined,
+  cluster: ClusterOptions,
+): string | undefined {
+  return (
+    (cluster.peers && (listProblem(cluster.peers) ?? founderProblem(nodeId, cluster))) ??
+    addressProblem(nodeId, cluster) ??
+    joinProblem(nodeId, cluster) ??
+    secretProblem(cluster)
+  )
 }
 
 function listProblem(peers: readonly ClusterPeer[]): string | undefined {
   if (peers.length === 0 || peers.length > PEERS_MAX) {
-    return `peers: a cluster has 1 to ${PEERS_MAX} nodes, and this list has ${peers.length}`
+    return `peers: a cluster is founded by 1 to ${PEERS_MAX} nodes, and this list has ${peers.length}; add further nodes with --join`
   }
   const addressOf = new Map<number, string>()
   const idAt = new Map<string, number>()
@@ -84,13 +119,47 @@ function listProblem(peers: readonly ClusterPeer[]): string | undefined {
   return undefined
 }
 
-function ownProblem(nodeId: number, { raft, peers = [] }: ClusterOptions): string | undefined {
-  const own = peers.find((peer) => peer.nodeId === nodeId)
+function addressProblem(nodeId: number | undefined, cluster: ClusterOptions): string | undefined {
+  const own = raftAddressOf(nodeId, cluster)
+  if (isWildcard(own.host)) {
+    return `raft: other nodes cannot connect to ${hostPort(own)}; give the address at which they reach this node with --advertised-raft`
+  }
+  if (own.port === 0)
+    return 'raft: other nodes must find this node after a restart; give a port from 1 to 65535'
+  if (!isLoopback(cluster.raft.host) || isLoopback(own.host)) return undefined
+  return `raft: this node advertises ${hostPort(own)}, but it listens on the loopback address ${hostPort(cluster.raft)}`
+}
+
+function joinProblem(nodeId: number | undefined, cluster: ClusterOptions): string | undefined {
+  const { join } = cluster
+  if (join === undefined || founderOf(nodeId, cluster) !== undefined) return undefined
+  const own = raftAddressOf(nodeId, cluster)
+  const unusable = join.find(({ host, port }) => isWildcard(host) || port === 0)
+  if (unusable !== undefined) {
+    return `join: ${hostPort(unusable)} is not the address of a node; give the Raft address of any member`
+  }
+  if (join.some((seed) => !isSameAddress(seed, own))) return undefined
+  return `join: give the Raft address of another node than this one (${hostPort(own)})`
+}
+
+function founderProblem(given: number | undefined, cluster: ClusterOptions): string | undefined {
+  const { raft, advertisedRaft, peers = [], join } = cluster
+  const own = founderOf(given, cluster)
+  const nodeId = own?.nodeId ?? given ?? 1
   if (own === undefined) {
+    if (join !== undefined) return undefined
+    const identity =
+      given === undefined && advertisedRaft
+        ? `the address ${hostPort(advertisedRaft)}`
+        : `id ${nodeId}`
     return (
-      `peers: this node has id ${nodeId}, which is not in the list ${peersText(peers)}; ` +
-      `add it as ${nodeId}@host:port, or give one of the listed ids`
+      `peers: this node has ${identity}, which is not in the list ${peersText(peers)}; ` +
+      `add it as ${nodeId}@host:port, give one of the listed ids, or join a running cluster with --join`
     )
+  }
+  if (advertisedRaft !== undefined) {
+    if (isSameAddress(own, advertisedRaft)) return undefined
+    return `peers: node ${nodeId} is listed at ${hostPort(own)}, but advertises ${hostPort(advertisedRaft)}; make them the same`
   }
   if (own.port !== raft.port) {
     return `peers: node ${nodeId} is listed at ${hostPort(own)}, but its Raft port is ${raft.port}; make them the same`
@@ -104,8 +173,9 @@ function ownProblem(nodeId: number, { raft, peers = [] }: ClusterOptions): strin
   return undefined
 }
 
-function secretProblem({ raft, peers = [], secret }: ClusterOptions): string | undefined {
-  const open = [raft, ...peers].find(({ host }) => !isLoopback(host))
+function secretProblem(cluster: ClusterOptions): string | undefined {
+  const { raft, advertisedRaft = raft, peers = [], join = [], secret } = cluster
+  const open = [raft, advertisedRaft, ...peers, ...join].find(({ host }) => !isLoopback(host))
   if (secret === undefined) {
     if (open === undefined) return undefined
     return (
@@ -151,7 +221,7 @@ export function clusterEncryption(
 
 /** What works, but probably is not meant. `isSecured`: the node authenticates or authorizes its clients. */
 export function clusterWarnings(
-  { peers = [], secret }: ClusterOptions,
+  { peers = [], join, secret }: ClusterOptions,
   isSecured = false,
 ): string[] {
   const count = peers.length
@@ -162,8 +232,8 @@ export function clusterWarnings(
     'this node authenticates or authorizes clients, but has no cluster secret: any process on this machine can join as a node, and ' +
     'read and change all data; give all nodes the same secret (--cluster-secret-file)'
   return [
-    count % 2 === 0 ? even : undefined,
-    secret === undefined && isSecured && count > 1 ? unauthenticated : undefined,
+    count > 0 && count % 2 === 0 && join === undefined ? even : undefined,
+    secret === undefined && isSecured ? unauthenticated : undefined,
     secret === undefined ? undefined : secretWeakness(secret),
   ].filter((warning) => warning !== undefined)
 }

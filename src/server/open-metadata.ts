@@ -11,6 +11,7 @@ import { ClusterController, type ControllerLink } from '../controller/cluster-co
 import { Controller } from '../controller/controller.ts'
 import { DirectoryLevel } from '../controller/directory-level.ts'
 import { LevelRise } from '../controller/level-rise.ts'
+import { MemberRemover } from '../controller/members/member-remover.ts'
 import { levelOf, METADATA_LOG_DIRECTORY, METADATA_LOG_ID } from '../controller/metadata-image.ts'
 import type { MetadataView } from '../controller/metadata-view.ts'
 import { TokenExpiry } from '../controller/token-expiry.ts'
@@ -47,7 +48,7 @@ export async function openMetadata(
   known: Known,
 ) {
   const { env, nodeId, store, metrics, staticConfigs, levels, closing, http } = parts
-  const { node, voters, clusterId: formed, isCluster } = parts
+  const { node, voters, clusterId: formed, isCluster, unlessRemoved } = parts
   http.waitsForNodes(() => waitsForMajority(node.cluster))
   const host = new RaftLogHost({ node, host: env.host, metrics })
   closing.add('logs', () => host.close())
@@ -63,21 +64,24 @@ export async function openMetadata(
     checkOrphans: () => void known.broker.promise.then((one) => one.transactions.checkOrphans()),
   })
   await http.offer(losses)
-  const local = await Controller.open({
-    ...{ log, nodeId, env, staticConfigs, levels },
-    ...(isCluster ? { members: voters } : {}),
-    isUp: (peer) => node.cluster.takesReplicas(peer),
-    buildOf: (peer) => node.cluster.buildOf(peer),
-    ...(formed === undefined ? {} : { clusterId: formed }),
-  })
+  const local = await unlessRemoved(
+    Controller.open({
+      ...{ log, nodeId, env, staticConfigs, levels },
+      ...(isCluster ? { members: voters } : {}),
+      isUp: (peer) => node.cluster.takesReplicas(peer),
+      buildOf: (peer) => node.cluster.buildOf(peer),
+      ...(formed === undefined ? {} : { clusterId: formed }),
+    }),
+  )
   const controller = isCluster
     ? new ClusterController({ controller: local, nodeId, env, link: controllerLink(node) })
     : local
   closing.add('controller', () => local.close())
   known.metadata = controller
+  parts.followMetadata(controller)
   // A start begins with a snapshot of the metadata, which may name topics whose deletion this node had carried out: their logs
   // must not be made anew (law R7).
-  if (isCluster) await untilDone('to catch up with', env, () => controller.catchUp())
+  if (isCluster) await untilDone('to catch up with', env, () => unlessRemoved(controller.catchUp()))
   followLevel({ env, nodeId, node, store, controller, closing })
   node.setLagMax(controller.brokerConfigs()['replica.lag.time.max.ms'])
   http.notReady(() => 'it is opening its partitions')
@@ -100,6 +104,8 @@ function followLevel(parts: {
   closing.add('level of the directory', () => directory.close())
   const rise = new LevelRise({ ...parts, buildOf: (peer) => node.cluster.buildOf(peer) })
   closing.add('level of the cluster', () => rise.close())
+  const remover = new MemberRemover(parts)
+  closing.add('removal of members', () => remover.close())
   const expiry = new TokenExpiry(parts)
   closing.add('expiry of tokens', () => expiry.close())
 }

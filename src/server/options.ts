@@ -29,7 +29,7 @@ export interface ListenerOptions {
 }
 
 export interface ChronikOptions {
-  /** Kafka's `node.id`; 1 when absent. */
+  /** Kafka's `node.id`. Absent: the id in the data directory, the one that the cluster assigns when the node joins, or 1. */
   readonly nodeId?: number
   /** Absolute path, created when missing. Absent: a temporary directory that goes when the node stops. */
   readonly dataDir?: string
@@ -39,6 +39,8 @@ export interface ChronikOptions {
   readonly cluster?: ClusterOptions
   /** Kafka's `broker.rack`: nodes of one rack fail together, so replicas are spread over racks. */
   readonly rack?: string
+  /** Nodes with the same name here share a machine, and never hold replicas of the same partition. Absent: it shares none. */
+  readonly machine?: string
   /** Where `/livez`, `/readyz`, `/metrics` and `/api/v1` are answered; absent: nowhere. */
   readonly http?: { readonly host: string; readonly port: number }
   /** Who may use `/api/v1`: callers on this machine (the default), or whoever reaches the port. */
@@ -101,14 +103,14 @@ export const DEFAULT_LISTENERS: readonly ListenerOptions[] = [
 
 /** Throws OptionsError for an unknown or invalid config, listeners that can't be told apart, and a list of peers that can't work. */
 export function checkOptions({
-  nodeId = 1,
+  nodeId,
   listeners = DEFAULT_LISTENERS,
   http,
   httpToken,
   cluster,
   config = {},
 }: ChronikOptions): ConfigTexts {
-  if (!Number.isInteger(nodeId) || nodeId < 0 || nodeId > 2 ** 31 - 1) {
+  if (nodeId !== undefined && (!Number.isInteger(nodeId) || nodeId < 0 || nodeId > 2 ** 31 - 1)) {
     throw new OptionsError(`nodeId ${nodeId}: give an integer from 0 to 2147483647`)
   }
   if (listeners.length === 0) throw new OptionsError('listeners: give at least one')
@@ -137,8 +139,7 @@ function clusterEncryptionProblem(
   cluster: ClusterOptions | undefined,
   texts: ConfigTexts,
 ): string | undefined {
-  const isMember = cluster !== undefined && cluster.peers?.length !== 1
-  if (!isMember || cluster.secret !== undefined) return undefined
+  if (cluster === undefined || cluster.secret !== undefined) return undefined
   if (texts.get('chronik.cluster.encryption') !== 'required') return undefined
   return (
     'config chronik.cluster.encryption: TLS between nodes needs a cluster secret, ' +

@@ -4,6 +4,7 @@ import type { NodeId } from '../base/brand.ts'
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import type { LevelRange } from '../base/format-level.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
+import type { MemberFile } from '../cluster/membership/member-file.ts'
 import { internalTopicSpec } from '../controller/internal-topics.ts'
 import { METADATA_LOG_DIRECTORY, METADATA_LOG_ID } from '../controller/metadata-image.ts'
 import type { Env } from '../env/env.ts'
@@ -11,7 +12,8 @@ import { decodeDescriptor } from '../replication/descriptor.ts'
 import { damageRefusal } from '../replication/suspect-replicas.ts'
 import { openStore } from '../storage/open-store.ts'
 import type { LogPriority, Store } from '../storage/store.ts'
-import { type ChronikOptions, OptionsError } from './options.ts'
+import { otherNode } from './members/node-identity.ts'
+import type { ChronikOptions } from './options.ts'
 
 export function openStorage(
   options: ChronikOptions,
@@ -21,9 +23,11 @@ export function openStorage(
     readonly dataDir: string
     readonly config: BrokerConfigs
     readonly metrics: Metrics
+    readonly file: MemberFile | undefined
   },
 ): Promise<Store> {
-  const { env, dataDir, config, metrics, levels } = parts
+  const { env, dataDir, config, metrics, levels, file } = parts
+  const nodes = file?.list.members.length ?? options.cluster?.peers?.length ?? 1
   return openStore(env, {
     levels,
     ...options.storage,
@@ -32,7 +36,7 @@ export function openStorage(
     priorityOf,
     tailCacheBytes: options.storage?.tailCacheBytes ?? config['chronik.tail.cache.bytes'],
     maxOpenFiles: config['chronik.open.files.max'],
-    onJournalDamage: (damage) => damageRefusal(damage, options.cluster?.peers?.length ?? 1),
+    onJournalDamage: (damage) => damageRefusal(damage, nodes),
   })
 }
 
@@ -48,10 +52,7 @@ function priorityOf(folder: string): LogPriority {
 /** Whose data it is, asked before anything is written: data of another node would make two nodes vote as one. */
 export function checkNodeId(store: Store, nodeId: NodeId, dataDir: string): void {
   const owner = ownerOf(store)
-  if (owner === undefined || owner === nodeId) return
-  throw new OptionsError(
-    `${dataDir} holds the data of node ${owner}, not of node ${nodeId}; start with node id ${owner}, or give another data directory`,
-  )
+  if (owner !== undefined && owner !== nodeId) throw otherNode(dataDir, owner, nodeId)
 }
 
 /** Undefined where nothing tells. */

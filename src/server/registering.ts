@@ -9,6 +9,7 @@ import type { Env } from '../env/env.ts'
 import type { NetAddress } from '../env/network.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { SecurityProtocol } from '../security/security-protocol.ts'
+import type { UnlessRemoved } from './members/removal-watch.ts'
 import type { ChronikOptions, ListenerOptions } from './options.ts'
 
 const REGISTER_RETRY_MS = 100
@@ -24,20 +25,14 @@ export interface NodeListener {
   readonly securityProtocol: SecurityProtocol
 }
 
-/** Where the peers are told to reach this node. */
-function raftAddress({ cluster }: ChronikOptions, nodeId: NodeId): string | null {
-  const own = cluster?.peers?.find((peer) => peer.nodeId === nodeId)
-  return own === undefined ? null : hostPort(own)
-}
-
 /** Where others find this node's HTTP. Where it listens on all addresses, that names no machine: theirs would answer them. */
 function httpAddress(
   http: NetAddress | undefined,
-  { cluster, nodeId = 1 }: ChronikOptions,
+  { cluster }: ChronikOptions,
   [first]: readonly NodeListener[],
 ): string | null {
   if (http === undefined) return null
-  const own = cluster?.peers?.find((peer) => peer.nodeId === nodeId)?.host ?? first?.advertisedHost
+  const own = cluster?.advertisedRaft?.host ?? first?.advertisedHost
   return hostPort(isWildcard(http.host) ? { host: own ?? http.host, port: http.port } : http)
 }
 
@@ -68,14 +63,17 @@ export async function register(
     readonly listeners: readonly NodeListener[]
     readonly http: NetAddress | undefined
     readonly options: ChronikOptions
+    readonly unlessRemoved: UnlessRemoved
   },
 ): Promise<void> {
-  const { nodeId, directoryId, http, options, listeners } = node
+  const { nodeId, directoryId, http, options, listeners, unlessRemoved } = node
+  const { machine = null, cluster } = options
+  const raft = cluster?.advertisedRaft
   const registration = {
     nodeId,
     directoryId,
     rack: options.rack ?? null,
-    raft: raftAddress(options, nodeId),
+    raft: raft === undefined ? null : hostPort(raft),
     http: httpAddress(http, options, listeners),
     listeners: listeners.map(({ name, advertisedHost, advertisedPort, securityProtocol }) => ({
       name,
@@ -84,7 +82,14 @@ export async function register(
       securityProtocol,
     })),
   }
-  await untilDone('to register with', env, () => controller.registerBroker(registration))
+  await untilDone('to register with', env, () =>
+    unlessRemoved(controller.registerBroker(registration)),
+  )
+  if (machine === controller.image.members.get(nodeId)?.machine) return
+  const change = { kind: 'setMachine', nodeId, machine } as const
+  await untilDone('to record its machine with', env, () =>
+    unlessRemoved(controller.changeMember(change)),
+  )
 }
 
 /** What passes: also a full disk gets room again, for which this node may be needed. */

@@ -1,7 +1,7 @@
-// How the node takes part in replication: by itself, or as one of the nodes of a cluster, which it helps to form where that has
-// not happened yet.
+// How the node takes part in replication: standalone, or with a Raft listener as a member of a cluster, which it helps to found if that
+// has not happened yet.
 
-import { asNodeId, type NodeId } from '../base/brand.ts'
+import type { NodeId } from '../base/brand.ts'
 import type { LevelRange } from '../base/format-level.ts'
 import type { Voter } from '../base/voter.ts'
 import { METADATA_LOG_DIRECTORY, METADATA_LOG_ID } from '../controller/metadata-image.ts'
@@ -16,19 +16,39 @@ import { DEFAULT_TIMING } from '../replication/options.ts'
 import type { GroupObserver } from '../replication/observer.ts'
 import { isWhole } from '../replication/suspect-replicas.ts'
 import type { Store } from '../storage/store.ts'
-import type { ClusterOptions } from './cluster-options.ts'
+import { ListExchange } from '../cluster/membership/list-exchange.ts'
+import type { MemberFile } from '../cluster/membership/member-file.ts'
+import { isSameAddress } from '../cluster/membership/member-list.ts'
+import type { PeerAddress } from '../cluster/transport/transport.ts'
+import { MemberTable } from '../cluster/membership/membership.ts'
+import type { MetadataView } from '../controller/metadata-view.ts'
+import {
+  type ClusterOptions,
+  foundersOf,
+  type RaftAddress,
+  raftAddressOf,
+} from './cluster-options.ts'
+import { Admission } from './members/admission.ts'
+import { followMembers } from './members/follow-members.ts'
+import { NodeRemovedError } from './members/node-identity.ts'
+import { removalWatch, type UnlessRemoved } from './members/removal-watch.ts'
 import type { Closing } from './closing.ts'
 import { OptionsError } from './options.ts'
 
 export interface NodeReplication {
   readonly node: MultiRaft
-  /** Of the metadata log. */
+  /** The founders: the initial voters of the metadata log. */
   readonly voters: readonly Voter[]
   /** Fixed when the cluster was formed; undefined on a node by itself that starts for the first time. */
   readonly clusterId: string | undefined
   readonly isCluster: boolean
   /** In a cluster. */
   readonly losses?: LossAcceptance
+  /** Resolves when the node learns that it was removed from its cluster. */
+  readonly removed: Promise<void>
+  readonly unlessRemoved: UnlessRemoved
+  /** From this call on, the node follows the members in the metadata, and admits joining nodes. */
+  readonly followMetadata: (metadata: MetadataView) => void
 }
 
 export interface ReplicationOptions {
@@ -37,6 +57,7 @@ export interface ReplicationOptions {
   readonly store: Store
   readonly dataDir: string
   readonly cluster: ClusterOptions | undefined
+  readonly file: MemberFile | undefined
   readonly encryption: Encryption
   readonly newClusterId: () => string
   readonly observer: GroupObserver | undefined
@@ -56,12 +77,11 @@ export const METADATA_LOG_CONFIG = {
 /** Resolves once the node belongs to a cluster. Fails with OptionsError, FormationError or NetError. */
 export function openReplication(options: ReplicationOptions): Promise<NodeReplication> {
   const { cluster } = options
-  const isCluster = cluster !== undefined && cluster.peers?.length !== 1
-  return isCluster ? openMember(options, cluster) : Promise.resolve(openAlone(options))
+  return cluster === undefined ? Promise.resolve(openAlone(options)) : openMember(options, cluster)
 }
 
 function openAlone(options: ReplicationOptions): NodeReplication {
-  const { env, nodeId, store, dataDir, closing } = options
+  const { env, nodeId, store, dataDir, file, closing } = options
   const node = MultiRaft.alone({
     env,
     nodeId,
@@ -73,58 +93,123 @@ function openAlone(options: ReplicationOptions): NodeReplication {
   closing.add('replication', () => node.close())
   const descriptor = node.descriptorOf(METADATA_LOG_ID)
   const voters = descriptor?.voters ?? [{ nodeId, directoryId: store.directoryId }]
-  if (voters.length > 1) {
-    throw new OptionsError(
-      `${dataDir} belongs to node ${nodeId} of a cluster with the nodes ${names(voters)}; list them with --peers`,
-    )
-  }
   // Only a member of a cluster begins anew (law R5). By itself it would wait for ever, and be no member any more.
   if (store.suspect) {
     throw new OptionsError(
-      `${dataDir} belongs to a cluster node that must recover its data from the other nodes; list the nodes with --peers`,
+      `${dataDir} belongs to a cluster node that must recover its data from the other nodes; start it with its --peers or --join`,
     )
   }
-  return { node, voters, clusterId: descriptor?.clusterId, isCluster: false }
+  const members = file?.list.members ?? voters
+  if (members.some((member) => member.nodeId !== nodeId)) {
+    const how =
+      file === undefined ? 'list them with --peers' : 'start it with its --peers, --join or --raft'
+    throw new OptionsError(
+      `${dataDir} belongs to node ${nodeId} of a cluster with the nodes ${names(members)}; ${how}`,
+    )
+  }
+  return {
+    ...{ node, voters, clusterId: descriptor?.clusterId, isCluster: false },
+    removed: new Promise(() => {}),
+    unlessRemoved: (work) => work,
+    followMetadata: () => {},
+  }
 }
 
 async function openMember(
   options: ReplicationOptions,
   cluster: ClusterOptions,
 ): Promise<NodeReplication> {
-  const { env, nodeId, store, dataDir, closing } = options
-  const peers = (cluster.peers ?? []).map(({ nodeId: id, host, port }) => ({
-    nodeId: asNodeId(id),
-    host,
-    port,
-  }))
+  const { env, nodeId, store, dataDir, file, closing } = options
+  const self = { nodeId, ...raftAddressOf(nodeId, cluster) }
+  const peers = foundersOf(cluster)
+  const membership = new MemberTable({
+    ...{ env, dataDir, peers, file },
+    self: { ...self, directoryId: store.directoryId },
+  })
+  closing.add('members', () => membership.close())
   const node = await MultiRaft.open({
-    env,
-    nodeId,
-    store,
-    timing: DEFAULT_TIMING,
-    levels: options.levels,
+    ...{ env, nodeId, store, timing: DEFAULT_TIMING, levels: options.levels },
     ...observing(options),
     cluster: {
       listen: cluster.raft,
       encryption: options.encryption,
-      peers: peers.filter((peer) => peer.nodeId !== nodeId),
+      peers: membership.peers,
       ...(cluster.secret === undefined ? {} : { secret: new TextEncoder().encode(cluster.secret) }),
     },
   })
   closing.add('replication', () => node.close())
+  const founders = peers.length > 0 ? peers : [self]
+  const stored = storedCluster(options, node, founders)
+  const formation = newFormation(options, { node, membership, founders, stored })
+  const admission = new Admission({ membership, store, isUp: (peer) => node.isUp(peer) })
+  const exchange = new ListExchange({
+    ...{ env, cluster: node.cluster, membership, seeds: otherSeeds(cluster, self) },
+    admit: (directoryId, request) => admission.admit(directoryId, request),
+  })
+  closing.add('exchange of member lists', () => exchange.close())
+  membership.onChange((_list, addressesChanged) => {
+    node.cluster.setPeers(membership.peers)
+    if (addressesChanged) formation.announceMembers(node.cluster.peers)
+  })
+  const losses = new LossAcceptance({
+    ...{ nodeId, random: env.random, calls: node.cluster.calls, formation },
+    get nodes() {
+      return [nodeId, ...node.cluster.peers].toSorted((a, b) => a - b)
+    },
+    groupOf: (id) => node.get(id),
+    flush: () => store.flush(),
+  })
+  options.onWaiting(() => waitsForFormation(formation, node.cluster))
+  const unlessRemoved = removalWatch(membership, () => new NodeRemovedError(nodeId))
+  const isNamed = stored === undefined || stored.clusterId !== undefined
+  const { voters, clusterId } = isNamed ? await unlessRemoved(formation.run()) : stored
+  if (clusterId !== undefined) membership.bind(clusterId)
+  const followMetadata = (metadata: MetadataView): void => {
+    if (clusterId === undefined) {
+      formation.setFormed({ voters, clusterId: metadata.image.clusterId })
+      membership.bind(metadata.image.clusterId)
+    }
+    closing.add('members in the metadata', followMembers(metadata, membership, founders))
+    admission.useController(metadata)
+  }
+  const { removed } = membership
+  return {
+    node,
+    voters,
+    clusterId,
+    isCluster: true,
+    losses,
+    removed,
+    unlessRemoved,
+    followMetadata,
+  }
+}
+
+const otherSeeds = ({ join = [] }: ClusterOptions, self: RaftAddress): RaftAddress[] =>
+  join.filter((seed) => !isSameAddress(seed, self))
+
+function newFormation(
+  options: ReplicationOptions,
+  parts: {
+    readonly node: MultiRaft
+    readonly membership: MemberTable
+    readonly founders: readonly PeerAddress[]
+    readonly stored: StoredCluster | undefined
+  },
+): Formation {
+  const { env, nodeId, store, dataDir, closing } = options
+  const { node, membership, founders, stored } = parts
   const formation = new Formation({
-    timers: env.timers,
-    log: env.log,
+    ...{ timers: env.timers, log: env.log, store, membership, peers: founders },
     self: { nodeId, directoryId: store.directoryId, presentId: store.presentId },
-    store,
-    lostDirectory: cluster.lostDirectory,
+    lostDirectory: options.cluster?.lostDirectory,
     isWhole: () => isWhole(store),
     onReplaced: (by) =>
       env.host.fatal(
         `${dataDir} was declared lost and replaced by another directory (${by}): it must not be used again`,
       ),
-    peers,
-    formed: formedBefore({ node, store, nodeId, dataDir }),
+    formed:
+      stored?.clusterId === undefined ? undefined : { ...stored, clusterId: stored.clusterId },
     lost: store.suspect,
     newClusterId: options.newClusterId,
     send: (to, body) => node.cluster.sendFormation(to, body),
@@ -132,25 +217,16 @@ async function openMember(
   })
   node.cluster.setFormation(formation)
   closing.add('formation', () => formation.close())
-  const losses = new LossAcceptance({
-    nodeId,
-    nodes: peers.map((peer) => peer.nodeId),
-    random: env.random,
-    calls: node.cluster.calls,
-    groupOf: (id) => node.get(id),
-    flush: () => store.flush(),
-    formation,
-  })
-  options.onWaiting(() => {
-    const { missing, waitsFor } = formation
-    if (waitsFor !== undefined)
-      return `its replacement disk is taking the place of the lost one: ${waitsFor}`
-    return missing.length === 0
-      ? 'its cluster is being formed'
-      : `the cluster is not formed yet; it is waiting for ${node.cluster.named(missing)}`
-  })
-  const { voters, clusterId } = await formation.run()
-  return { node, voters, clusterId, isCluster: true, losses }
+  return formation
+}
+
+function waitsForFormation({ missing, waitsFor }: Formation, cluster: ClusterNode): string {
+  if (waitsFor !== undefined) {
+    return `its replacement disk is taking the place of the lost one: ${waitsFor}`
+  }
+  return missing.length === 0
+    ? 'its cluster is being formed'
+    : `the cluster is not formed yet; it is waiting for ${cluster.named(missing)}`
 }
 
 /** Also of nodes of which some would do. */
@@ -162,26 +238,29 @@ export function waitsForMajority(cluster: ClusterNode): string {
 
 const observing = ({ observer }: ReplicationOptions) => (observer === undefined ? {} : { observer })
 
-function formedBefore(options: {
-  readonly node: MultiRaft
-  readonly store: Store
-  readonly nodeId: NodeId
-  readonly dataDir: string
-}): FormedCluster | undefined {
-  const { node, store, nodeId, dataDir } = options
+interface StoredCluster {
+  readonly voters: readonly Voter[]
+  /** Undefined: the directory was a standalone node's, whose cluster id is only in its metadata. */
+  readonly clusterId: string | undefined
+}
+
+/** Undefined: the directory has no replica of the metadata. */
+function storedCluster(
+  { store, nodeId, dataDir, file }: ReplicationOptions,
+  node: MultiRaft,
+  founders: readonly PeerAddress[],
+): StoredCluster | undefined {
   if (store.get(METADATA_LOG_ID) === undefined) return undefined
   const descriptor = node.descriptorOf(METADATA_LOG_ID)
-  if (
-    descriptor === undefined ||
-    descriptor.voters.length === 1 ||
-    descriptor.clusterId === undefined
-  ) {
+  // The oldest standalone nodes have no descriptors.
+  const voters = descriptor?.voters ?? [{ nodeId, directoryId: store.directoryId }]
+  if (file === undefined && voters.length === 1 && founders.length > 1) {
     throw new OptionsError(
-      `${dataDir} holds the data of the standalone node ${nodeId}, which can't be grown into a cluster yet: ` +
-        'start it without --peers, or give an empty data directory and copy the topics with a mirroring tool',
+      `${dataDir} holds the data of the standalone node ${nodeId}, and --peers only founds a new cluster. To grow, ` +
+        'start this node with --raft and a cluster secret instead, and the other nodes with --join',
     )
   }
-  return { voters: descriptor.voters, clusterId: descriptor.clusterId }
+  return { voters, clusterId: descriptor?.clusterId ?? file?.list.clusterId }
 }
 
 /** The creation record of the metadata log is what makes this node a member (laws R6, R7). */

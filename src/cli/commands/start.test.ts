@@ -77,6 +77,7 @@ class FakeWorld implements StartWorld {
     if (this.failure !== undefined) throw this.failure
     setImmediate(() => this.onStarted())
     return {
+      nodeId: options.nodeId ?? 1,
       listeners: options.listeners.map(({ host, port, ...listener }) => ({
         ...listener,
         advertised: { host, port },
@@ -201,7 +202,10 @@ describe('a member of a cluster', () => {
     assert.deepEqual(world.options?.cluster?.raft, { host: '127.0.0.1', port: 9192 })
     assert.equal(world.options?.cluster?.peers?.length, 3)
     assert.equal(world.options?.rack, 'a')
-    assert.match(world.printed[0] ?? '', /Raft +127\.0\.0\.1:9192 \(of the nodes 1, 2, 3\)\n/)
+    assert.match(
+      world.printed[0] ?? '',
+      /Raft +127\.0\.0\.1:9192 \(founded by the nodes 1, 2, 3\)\n/,
+    )
     assert.deepEqual(world.said, ['stopping (SIGTERM) …', 'stopped'])
   })
 

@@ -25,6 +25,9 @@ import { type ExitNow, runUntilStopped, type Signals } from '../stopping.ts'
 
 /** What this command uses of a running node. */
 export interface RunningNode {
+  readonly nodeId: number
+  /** See `Chronik.removed`. */
+  readonly removed?: Promise<void>
   /** What clients are told to connect to, with the ports that were taken. */
   readonly listeners: BannerFacts['listeners']
   readonly http: Address | undefined
@@ -64,6 +67,7 @@ Examples:
   chronik start --data-dir ./data
   chronik start --kafka 127.0.0.1:9092 --kafka LAN://0.0.0.0:29092 --advertised-kafka LAN://192.168.1.7:29092
   chronik start --node-id 1 --peers 1@10.0.0.1:9192,2@10.0.0.2:9192,3@10.0.0.3:9192 --cluster-secret-file secret
+  chronik start --join 10.0.0.1:9192 --kafka 10.0.0.4:9092 --cluster-secret-file secret
   chronik start --kafka SSL://127.0.0.1:9093 --set ssl.keystore.location=node.pem
   chronik start --set num.partitions=4 --set log.retention.hours=24
   chronik start --config server.properties`
@@ -139,10 +143,14 @@ async function start(given: Given, world: StartWorld): Promise<void> {
     const node = await world.startNode(options, env, signs).catch(async (error: unknown) => {
       throw explainStartFailure(await realReason(error, options, env), options, world.container)
     })
-    const { nodeId, dataDir, cluster } = options
+    const { dataDir, cluster } = options
     const httpsOnly = options.httpEncryption === 'required'
-    const facts = { ...node, nodeId, dataDir, cluster, kept, httpsOnly }
+    const facts = { ...node, dataDir, cluster, kept, httpsOnly }
     world.print(banner({ ...facts, hints: given.hints === true }))
+    // The process stays: a supervisor would restart it, and with --join it would then join again.
+    void node.removed?.then(() =>
+      world.say(`node ${node.nodeId} was removed from its cluster and can be switched off`),
+    )
     return node
   }).finally(() => {
     off?.()

@@ -1,21 +1,40 @@
 // Connections by which a node is a Kafka client of another one. They come to the Raft port, where a node shows that it is one, and
 // carry the client's bytes from then on: so they take no login, whatever the listeners for clients ask, and hold up neither heartbeats
-// nor entries.
+// nor entries. Membership requests (`membership/member-messages.ts`) use the same kind of connection.
 
 import { assert } from '../../base/assert.ts'
+import { asNodeId } from '../../base/brand.ts'
+import { hostPort } from '../../base/hosts.ts'
 import {
   type Connection,
   type ConnectionHandlers,
   NetError,
   type NetAddress,
 } from '../../env/network.ts'
-import { DiallerHandshake, type DiallerStep } from './handshake.ts'
+import { DiallerHandshake, type DiallerStep, type HandshakeFault } from './handshake.ts'
 import { keyFor, shouldEncrypt } from './encryption.ts'
 import type { TransportContext } from './transport-context.ts'
 import type { PeerAddress } from './transport.ts'
 
 /** The other side is no node that takes clients so; nothing was asked of it. */
 export const NOT_TAKEN = 'EPROTO'
+
+/** The other side accepted the connection, but the handshake failed. `closed`: it closed the connection without a refusal. */
+export class HandshakeError extends NetError {
+  readonly fault: HandshakeFault | 'closed'
+  readonly detail: string
+
+  constructor(to: string, fault: HandshakeFault | 'closed', detail: string) {
+    super(fault === 'closed' ? 'ECONNRESET' : NOT_TAKEN, `${to}: ${detail}`)
+    this.fault = fault
+    this.detail = detail
+  }
+}
+
+export type DialContext = Pick<
+  TransportContext,
+  'env' | 'self' | 'secret' | 'encryption' | 'nonce' | 'opened' | 'gone'
+>
 
 /** A connection after its handshake, as if it had just been made. Whoever started it passes on what happens to it. */
 export class HandedConnection implements Connection {
@@ -82,24 +101,50 @@ export class HandedConnection implements Connection {
 }
 
 /** Fails with NetError, with the code NOT_TAKEN where the other side refuses. */
-export async function dialClient(
-  context: TransportContext,
+export function dialClient(
+  context: DialContext,
   to: PeerAddress,
-  { timeoutMs, encrypts }: { readonly timeoutMs: number; readonly encrypts: boolean },
+  options: Omit<DialOptions, 'lane'>,
 ): Promise<Connection> {
+  return dial(context, to, { ...options, lane: 'client' })
+}
+
+/** To whichever node listens at the address. Fails with NetError. */
+export function dialMember(
+  context: DialContext,
+  { host, port }: NetAddress,
+  timeoutMs: number,
+): Promise<Connection> {
+  const encrypts = context.encryption?.policy === 'required'
+  return dial(context, { nodeId: asNodeId(0), host, port }, { timeoutMs, encrypts, lane: 'member' })
+}
+
+interface DialOptions {
+  readonly lane: 'client' | 'member'
+  readonly timeoutMs: number
+  readonly encrypts: boolean
+}
+
+async function dial(
+  context: DialContext,
+  to: PeerAddress,
+  options: DialOptions,
+): Promise<Connection> {
+  const { lane, timeoutMs, encrypts } = options
+  const name = lane === 'client' ? `node ${to.nodeId}` : hostPort(to)
   const { env, self, secret, encryption } = context
   const key = keyFor(encryption, encrypts)
   const connection = await env.network.connect(to, { timeoutMs, ...key })
   const { promise, resolve, reject } = Promise.withResolvers<Connection>()
   const nonce = context.nonce()
-  const handshake = new DiallerHandshake({ self, to: to.nodeId, lane: 'client', secret, nonce })
+  const handshake = new DiallerHandshake({ self, to: to.nodeId, lane, secret, nonce })
   let handed: HandedConnection | undefined
-  const fail = (code: string, reason: string): void => {
+  const fail = (error: NetError): void => {
     timeout.cancel()
-    reject(new NetError(code, `node ${to.nodeId}: ${reason}`))
+    reject(error)
   }
   const timeout = env.timers.after(timeoutMs, () => {
-    fail('ETIMEDOUT', `no handshake in ${timeoutMs} ms`)
+    fail(new NetError('ETIMEDOUT', `${name}: no handshake in ${timeoutMs} ms`))
     connection.destroy()
   })
   const take = (step: DiallerStep): void => {
@@ -109,7 +154,7 @@ export async function dialClient(
         : step.kind === 'failed' && step.fault === 'unencrypted' && encryption !== undefined
     if (wantsEncryption && !encrypts) {
       timeout.cancel()
-      resolve(dialClient(context, to, { timeoutMs, encrypts: true }))
+      resolve(dial(context, to, { ...options, encrypts: true }))
       connection.destroy()
       return
     }
@@ -120,7 +165,7 @@ export async function dialClient(
       resolve(handed)
     }
     if (step.kind !== 'failed') return
-    fail(NOT_TAKEN, step.detail)
+    fail(new HandshakeError(name, step.fault, step.detail))
     if (step.send !== undefined) connection.write([step.send])
     connection.close()
   }
@@ -131,8 +176,8 @@ export async function dialClient(
     onDrain: () => handed?.drained(),
     onClose: (error) => {
       context.gone(connection)
-      if (handed === undefined) fail('ECONNRESET', error?.message ?? 'it ended the connection')
-      else handed.ended(error)
+      if (handed !== undefined) return handed.ended(error)
+      fail(new HandshakeError(name, 'closed', error?.message ?? 'it ended the connection'))
     },
   })
   connection.write([handshake.hello])

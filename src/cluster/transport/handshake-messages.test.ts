@@ -31,7 +31,12 @@ const nonce = fc.uint8Array({ minLength: NONCE_BYTES, maxLength: NONCE_BYTES })
 const message: fc.Arbitrary<HandshakeMessage> = fc.oneof(
   record({
     kind: fc.constant('hello' as const),
-    lane: fc.constantFrom('control' as const, 'data' as const, 'client' as const),
+    lane: fc.constantFrom(
+      'control' as const,
+      'data' as const,
+      'client' as const,
+      'member' as const,
+    ),
     hasSecret: fc.boolean(),
     from: identity,
     to: fc.nat(2 ** 31 - 1).map(asNodeId),
@@ -145,7 +150,7 @@ test('lengths and values out of range are malformed', () => {
   assert.equal(changed(6, 9), 'malformed', 'kind')
   assert.equal(changed(7, 1), 'malformed', 'reserved')
   assert.equal(changed(8, 0xff), 'malformed', 'body length')
-  assert.equal(changed(10, 3), 'malformed', 'lane')
+  assert.equal(changed(10, 4), 'malformed', 'lane')
   assert.equal(changed(11, 2), 'malformed', 'secret')
   assert.equal(changed(20, 0), 'malformed', 'an empty directory id')
   assert.equal(changed(20, 200), 'malformed', 'a text beyond the body')

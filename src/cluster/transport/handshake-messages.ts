@@ -9,8 +9,11 @@ import { asNodeId, type NodeId } from '../../base/brand.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import type { Lane, NodeIdentity } from './transport.ts'
 
-/** What a connection is for: frames of a lane, or the bytes of a Kafka client (`client-lane.ts`), which builds before refuse. */
-export type Purpose = Lane | 'client'
+/**
+ * What a connection is for: frames of a lane, the bytes of a Kafka client, or a membership request (`client-lane.ts`). A build refuses
+ * a purpose that it does not know as malformed.
+ */
+export type Purpose = Lane | 'client' | 'member'
 
 const MAGIC_BYTES = [...'CHRN'].map((letter) => letter.charCodeAt(0))
 /** Of the handshake and of every frame after it: nodes that would misread each other's frames refuse each other. */
@@ -74,8 +77,11 @@ export interface Refused {
 export type HandshakeMessage = Hello | Welcome | Proof | AcceptedMessage | Refused
 
 const KINDS = { hello: 1, welcome: 2, proof: 3, accepted: 4, refused: 5 } as const
-const LANES = { control: 0, data: 1, client: 2 } as const satisfies Record<Purpose, number>
-const PURPOSES = ['control', 'data', 'client'] as const
+const LANES = { control: 0, data: 1, client: 2, member: 3 } as const satisfies Record<
+  Purpose,
+  number
+>
+const PURPOSES = ['control', 'data', 'client', 'member'] as const
 
 /** A cause's number is its place here, for ever; `other` is how an unknown number reads. */
 const REFUSAL_CAUSES = [

@@ -161,7 +161,7 @@ export class DiallerHandshake {
       const reason = `the address of node ${to} belongs to node ${from.nodeId} of another cluster`
       return refuseHandshake('other-cluster', reason, to)
     }
-    if (from.nodeId !== to) {
+    if (from.nodeId !== to && this.#options.lane !== 'member') {
       return refuseHandshake(
         'wrong-node',
         `the address of node ${to} belongs to node ${from.nodeId}`,
@@ -221,12 +221,34 @@ export class AcceptorHandshake {
   }
 
   #greeted(hello: Hello): AcceptorStep {
-    const { self, isPeer, secret, nonce } = this.#options
+    const { self, secret, nonce } = this.#options
     const { nodeId } = hello.from
     if (areOfTwoClusters(nonce, hello.nonce)) {
       const reason = `this is node ${self.nodeId} of another cluster`
       return refuseHandshake('other-cluster', reason, nodeId)
     }
+    // A joining node knows neither its own id nor this node's, and one with a stale list of members may be wrong about both.
+    const misdirected = hello.lane === 'member' ? undefined : this.#checkIds(hello)
+    if (misdirected !== undefined) return misdirected
+    const hasSecret = secret !== undefined
+    if (hello.hasSecret !== hasSecret)
+      return refuseHandshake('secret-one-sided', oneSided(hasSecret), nodeId)
+    if (this.#options.lacksEncryption === true) {
+      // A proof would let any caller test guesses of the secret offline. A node that can encrypt dials again, encrypted.
+      const reason =
+        `node ${self.nodeId} takes only encrypted connections; if node ${nodeId} can't encrypt, upgrade it, ` +
+        `or start node ${self.nodeId} with chronik.cluster.encryption=preferred until then`
+      return refuseHandshake('unencrypted', reason, nodeId)
+    }
+    const welcome = { kind: 'welcome', hasSecret, from: self, nonce } as const
+    this.#asked = { hello, welcome }
+    const proof = proofOf('acceptor', secret, hello, welcome)
+    return { kind: 'send', send: encodeMessage({ ...welcome, proof }) }
+  }
+
+  #checkIds(hello: Hello): HandshakeFailure | undefined {
+    const { self, isPeer } = this.#options
+    const { nodeId } = hello.from
     if (hello.from.bootId === self.bootId) {
       const reason = `node ${nodeId} connected to itself at the address of node ${hello.to}; check the peers list and DNS`
       return refuseHandshake('wrong-node', reason, nodeId)
@@ -245,20 +267,7 @@ export class AcceptorHandshake {
       const reason = `node ${nodeId} is not in the list of peers of node ${self.nodeId}`
       return refuseHandshake('unknown-node', reason, nodeId)
     }
-    const hasSecret = secret !== undefined
-    if (hello.hasSecret !== hasSecret)
-      return refuseHandshake('secret-one-sided', oneSided(hasSecret), nodeId)
-    if (this.#options.lacksEncryption === true) {
-      // A proof would let any caller test guesses of the secret offline. A node that can encrypt dials again, encrypted.
-      const reason =
-        `node ${self.nodeId} takes only encrypted connections; if node ${nodeId} can't encrypt, upgrade it, ` +
-        `or start node ${self.nodeId} with chronik.cluster.encryption=preferred until then`
-      return refuseHandshake('unencrypted', reason, nodeId)
-    }
-    const welcome = { kind: 'welcome', hasSecret, from: self, nonce } as const
-    this.#asked = { hello, welcome }
-    const proof = proofOf('acceptor', secret, hello, welcome)
-    return { kind: 'send', send: encodeMessage({ ...welcome, proof }) }
+    return undefined
   }
 
   #proven(proof: Uint8Array): AcceptorStep {

@@ -20,8 +20,8 @@ import { HandedConnection } from './client-lane.ts'
 import type { TransportContext } from './transport-context.ts'
 import type { Lane, NodeIdentity } from './transport.ts'
 
-/** Of all nodes together; each needs a few. */
-const CLIENTS_MAX = 64
+/** Client and membership connections of all nodes together; each of 64 nodes needs a few. */
+const CLIENTS_MAX = 512
 
 export interface LinkRefusal {
   readonly cause: RefusalCause
@@ -162,8 +162,8 @@ export class IncomingLink {
         connection.write([step.send])
         return
       case 'verified':
-        return step.lane === 'client'
-          ? this.#handOver(step.peer)
+        return step.lane === 'client' || step.lane === 'member'
+          ? this.#handOver(step.peer, step.lane)
           : this.#verified(step.peer, step.lane)
       case 'failed':
         return this.#fail(step)
@@ -187,10 +187,11 @@ export class IncomingLink {
     owner.onAdmitted(this, identity, lane)
   }
 
-  #handOver(identity: NodeIdentity): void {
+  #handOver(identity: NodeIdentity, purpose: 'client' | 'member'): void {
     const { context, connection, onGone } = this.#options
     const { clients, handlers } = context
-    if (clients.size >= CLIENTS_MAX || handlers.onClient === undefined) {
+    const take = purpose === 'client' ? handlers.onClient : handlers.onMemberRequest
+    if (clients.size >= CLIENTS_MAX || take === undefined) {
       return this.#fail(
         refuseHandshake(
           'other',
@@ -205,7 +206,7 @@ export class IncomingLink {
     onGone(this)
     this.#handed = new HandedConnection(connection)
     connection.write([acceptance()])
-    handlers.onClient(identity, this.#handed)
+    take(identity, this.#handed)
   }
 
   #fail(failure: HandshakeFailure): void {

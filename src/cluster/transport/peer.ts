@@ -27,6 +27,7 @@ const PASSING: ReadonlySet<DialFault> = new Set([
   'control-first',
   'superseded',
 ])
+const OTHER_IDENTITY: ReadonlySet<DialFault> = new Set(['unknown-node', 'wrong-node'])
 /** From then on it is worth saying why a node is not reached. */
 const MISSED_MS = 10_000
 /** Ticks without a byte from an up peer, or without getting up, after which a session is over. */
@@ -53,6 +54,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
   #lastError: string | undefined
   /** Why the last attempt to reach it failed, in words for people. */
   #trouble: string | undefined
+  #mismatch: PeerState['mismatch']
   /** Until it is up. */
   #saidUnknown = false
   /** Since when it is not connected, monotonic; undefined: that was said. */
@@ -82,6 +84,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
       pendingBytes: this.pendingBytes('control') + this.pendingBytes('data'),
       lastError: this.#lastError,
       trouble: this.identity === undefined ? this.#trouble : undefined,
+      mismatch: this.identity === undefined ? this.#mismatch : undefined,
     }
   }
 
@@ -184,6 +187,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
     this.#diallers[lane].stop()
     if (lane === 'control') {
       this.#trouble = undefined
+      this.#mismatch = 'one-way'
       this.#diallers.data.now()
       this.#rise(session)
     } else if (this.#wantsData) {
@@ -271,6 +275,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
     session.upSinceMs = clock.monotonicMs()
     session.quietTicks = 0
     this.#lastError = undefined
+    this.#mismatch = undefined
     this.#saidUnknown = false
     const encrypted = this.#isEncrypted
     log.debug('a peer connected', { peer: identity.nodeId, boot: identity.bootId, encrypted })
@@ -304,6 +309,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
   #dialFailed(lane: Lane, fault: DialFault, reason: string): void {
     this.#lastError = reason
     this.#trouble = unreachedText(fault, this.#address, reason)
+    this.#mismatch = OTHER_IDENTITY.has(fault) ? 'identity' : undefined
     const address = hostPort(this.#address)
     const fields = { event: 'node', node: this.#address.nodeId, address, lane, reason }
     if (!PASSING.has(fault)) {

@@ -18,7 +18,7 @@ import {
 } from '../../env/network.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
 import type { HandshakeFailure } from './handshake.ts'
-import { dialClient } from './client-lane.ts'
+import { dialClient, dialMember } from './client-lane.ts'
 import { marked } from './cluster-mark.ts'
 import { transportEncryption, type Encryption } from './encryption.ts'
 import type { FrameNotes } from './frames.ts'
@@ -78,7 +78,9 @@ export interface TransportHandlers {
    */
   onPeerDown(peer: NodeIdentity, reason: string): void
   /** The peer is a Kafka client of this node by this connection. Absent: none is taken. */
-  onClient?(from: NodeIdentity, connection: Connection): void
+  readonly onClient?: (from: NodeIdentity, connection: Connection) => void
+  /** A node that has proved the cluster secret, but need not be a peer, sends a membership request. Absent: none is accepted. */
+  readonly onMemberRequest?: (from: NodeIdentity, connection: Connection) => void
   /** Room again after `send` returned false to a peer that is up. */
   onDrain(peer: NodeId, lane: Lane): void
 }
@@ -99,6 +101,11 @@ export interface PeerState {
   readonly lastError: string | undefined
   /** Why the last attempt to reach it failed, in words for people; undefined while it is connected, and before. */
   readonly trouble: string | undefined
+  /**
+   * A node responds at the address, but no session starts. `identity`: it is another node, or does not know this one. `one-way`: it does
+   * not dial back.
+   */
+  readonly mismatch: 'identity' | 'one-way' | undefined
 }
 
 /** Since the start. */
@@ -242,6 +249,11 @@ export class Transport {
     }
     const { encrypts } = peer
     return dialClient(this.#context, { nodeId: to, ...peer.state.address }, { timeoutMs, encrypts })
+  }
+
+  /** A connection for one membership request. Fails with NetError. */
+  connectMember(address: NetAddress, timeoutMs: number): Promise<Connection> {
+    return dialMember(this.#context, address, timeoutMs)
   }
 
   pendingBytes(to: NodeId, lane: Lane): number {

@@ -9,6 +9,7 @@ import type { Env } from '../../env/env.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { createTopics } from '../../protocol/messages/create-topics.ts'
 import { Chronik } from '../chronik.ts'
+import type { ClusterOptions, RaftAddress } from '../cluster-options.ts'
 import type { ChronikOptions, ListenerOptions } from '../options.ts'
 
 const KAFKA_PORT = 9092
@@ -18,6 +19,13 @@ export const LOGIN_PORT = 9093
 
 const LOGIN_LISTENER: Omit<ListenerOptions, 'host'> = {
   ...{ name: 'SASL_PLAINTEXT', securityProtocol: 'SASL_PLAINTEXT', port: LOGIN_PORT },
+}
+
+export const SIM_SECRET = 'known to all nodes of this test'
+
+type OwnOptions = Omit<ChronikOptions, 'nodeId' | 'cluster'> & {
+  readonly nodeId?: number | undefined
+  readonly cluster?: ClusterOptions | undefined
 }
 
 export interface SimClusterOptions {
@@ -39,6 +47,7 @@ export interface SimClusterOptions {
 
 export class SimCluster {
   readonly simulation: Simulation
+  /** The founders. */
   readonly ids: readonly number[]
   readonly #config: Readonly<Record<string, string>>
   readonly #asksForLogin: boolean
@@ -53,6 +62,10 @@ export class SimCluster {
   readonly configs = new Map<number, Readonly<Record<string, string>>>()
   /** Levels of formats that a node takes itself to know, by node; where one is missing, this build's. */
   readonly levels = new Map<number, LevelRange>()
+  /** Options that replace the usual ones of a host, from its next start on. `cluster: undefined` makes it standalone. */
+  readonly options = new Map<number, OwnOptions>()
+  /** The hosts that joined, with the hosts that their `--join` names. */
+  readonly #joined = new Map<number, readonly number[]>()
 
   private constructor({
     seed = 1,
@@ -99,27 +112,51 @@ export class SimCluster {
     await Promise.all(ids.map(async (id) => this.#nodes.set(id, await this.#start(id))))
   }
 
+  /**
+   * Starts the hosts with `--join` and no node id, one after the other, and resolves when they serve; `boot` restarts them the same way.
+   * The cluster assigns ids in sequence, so a host's number is its node id if hosts join in that order.
+   */
+  async join(...ids: readonly number[]): Promise<void> {
+    for (const id of ids) {
+      this.joinsThrough(id, this.up)
+      await this.boot(id)
+    }
+  }
+
+  /** From its next start on, the host has `--join` with these hosts. */
+  joinsThrough(id: number, seeds: readonly number[]): void {
+    this.#joined.set(id, seeds)
+  }
+
+  raftAddress(id: number): RaftAddress {
+    return { host: this.#nameOf(id), port: RAFT_PORT }
+  }
+
   #start(id: number): Promise<Chronik> {
     const name = this.#nameOf(id)
     const lostDirectory = this.lostDirectories.get(id)
     const levels = this.levels.get(id)
+    const seeds = this.#joined.get(id)
+    const usual: ClusterOptions = {
+      raft: this.raftAddress(id),
+      ...(seeds === undefined
+        ? { peers: this.ids.map((peer) => ({ nodeId: peer, ...this.raftAddress(peer) })) }
+        : { join: seeds.map((seed) => this.raftAddress(seed)) }),
+      secret: SIM_SECRET,
+      ...(lostDirectory === undefined ? {} : { lostDirectory }),
+    }
+    const { nodeId, cluster, ...own } = {
+      ...{ nodeId: seeds === undefined ? id : undefined, cluster: usual },
+      ...this.options.get(id),
+    }
     return Chronik.start({
-      nodeId: id,
+      ...(nodeId === undefined ? {} : { nodeId }),
       dataDir: '/data',
       listeners: [
         { name: 'PLAINTEXT', host: name, port: KAFKA_PORT },
         ...(this.#asksForLogin ? [{ ...LOGIN_LISTENER, host: name }] : []),
       ],
-      cluster: {
-        raft: { host: name, port: RAFT_PORT },
-        peers: this.ids.map((peer) => ({
-          nodeId: peer,
-          host: this.#nameOf(peer),
-          port: RAFT_PORT,
-        })),
-        secret: 'known to all nodes of this test',
-        ...(lostDirectory === undefined ? {} : { lostDirectory }),
-      },
+      ...(cluster === undefined ? {} : { cluster }),
       config: {
         'offsets.topic.num.partitions': '3',
         'transaction.state.log.num.partitions': '3',
@@ -130,6 +167,7 @@ export class SimCluster {
       ...(levels === undefined ? {} : { levels }),
       ...(this.#firstUser === undefined ? {} : { firstUser: this.#firstUser }),
       ...this.#bounds,
+      ...own,
       env: this.host(id).boot(),
     })
   }
@@ -158,7 +196,7 @@ export class SimCluster {
   }
 
   get up(): readonly number[] {
-    return [...this.#nodes.keys()].toSorted()
+    return [...this.#nodes.keys()].toSorted((a, b) => a - b)
   }
 
   kill(id: number): void {
@@ -195,7 +233,10 @@ export class SimCluster {
     env: Env = this.simulation.host('program').boot(),
     options: { readonly requestTimeoutMs?: number } = {},
   ): Cluster {
-    const bootstrap = this.ids.map((id) => ({ host: this.#nameOf(id), port: KAFKA_PORT }))
+    const bootstrap = [...new Set([...this.ids, ...this.#joined.keys()])].map((id) => ({
+      host: this.#nameOf(id),
+      port: KAFKA_PORT,
+    }))
     return new Cluster(env, { bootstrap, ...options })
   }
 

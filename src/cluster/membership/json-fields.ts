@@ -1,0 +1,46 @@
+// Typed access to parsed JSON, for the member file and the membership messages. Each function throws MalformedJson with the field's name.
+
+import { ProtocolError } from '../../protocol/errors.ts'
+
+const TEXT_LENGTH_MAX = 4096
+
+/** A ProtocolError, so that it ends the sender's connection and not this process. */
+export class MalformedJson extends ProtocolError {
+  constructor(field: string) {
+    super(`the field "${field}" is invalid`)
+  }
+}
+
+export function parseJson(bytes: Uint8Array): unknown {
+  try {
+    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes))
+  } catch (error) {
+    throw new ProtocolError(`it is not valid JSON (${String(error)})`)
+  }
+}
+
+export function fieldsOf(value: unknown, field: string): Readonly<Record<string, unknown>> {
+  if (typeof value !== 'object' || value === null) throw new MalformedJson(field)
+  return value as Record<string, unknown>
+}
+
+export function textOf(value: unknown, field: string): string {
+  if (typeof value !== 'string' || value.length > TEXT_LENGTH_MAX) throw new MalformedJson(field)
+  return value
+}
+
+/** From 0 to `max`. */
+export function wholeNumberOf(value: unknown, field: string, max = 2 ** 31 - 1): number {
+  if (typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= max) {
+    return value
+  }
+  throw new MalformedJson(field)
+}
+
+export function listOf<T>(value: unknown, field: string, parse: (item: unknown) => T): T[] {
+  if (!Array.isArray(value)) throw new MalformedJson(field)
+  return value.map((item: unknown) => parse(item))
+}
+
+export const orNull = <T>(value: unknown, parse: (given: unknown) => T): T | null =>
+  value === null ? null : parse(value)

@@ -1,0 +1,129 @@
+// Exchanges member lists with nodes that this one can reach but has no session with, because one of the two has a stale list: it does not
+// know the other node, its new address, or that it was removed. Nodes with a session send their lists in formation messages instead.
+
+import { voterOf } from '../../base/directory-id.ts'
+import { hostPort } from '../../base/hosts.ts'
+import type { Env, Timer } from '../../env/env.ts'
+import { type Connection, type NetAddress, NetError } from '../../env/network.ts'
+import { QuietLog } from '../../env/quiet-log.ts'
+import { ProtocolError } from '../../protocol/errors.ts'
+import type { ClusterNode } from '../cluster-node.ts'
+import { HandshakeError } from '../transport/client-lane.ts'
+import type { NodeIdentity } from '../transport/transport.ts'
+import {
+  callMember,
+  decodeMemberRequest,
+  encodeMemberMessage,
+  type JoinRequest,
+  type MemberResponse,
+  readMemberMessage,
+} from './member-messages.ts'
+import type { MemberTable } from './membership.ts'
+
+export interface ListExchangeOptions {
+  readonly env: Pick<Env, 'clock' | 'timers' | 'log' | 'host'>
+  readonly cluster: ClusterNode
+  readonly membership: MemberTable
+  /** From `--join`: asked at the start, and while no peer is connected. */
+  readonly seeds: readonly NetAddress[]
+  readonly admit: (directoryId: string, request: JoinRequest) => Promise<MemberResponse>
+}
+
+const FIRST_CHECK_MS = 200
+const CHECK_MS = 1_000
+const TIMEOUT_MS = 3_000
+const LOG_INTERVAL_MS = 60_000
+
+export class ListExchange {
+  readonly #options: ListExchangeOptions
+  readonly #log: QuietLog
+  /** The addresses with an exchange in flight. */
+  readonly #calling = new Set<string>()
+  #timer: Timer
+
+  /** Runs until `close`. */
+  constructor(options: ListExchangeOptions) {
+    const { env, cluster, seeds } = options
+    this.#options = options
+    this.#log = new QuietLog({ ...env, intervalMs: LOG_INTERVAL_MS })
+    cluster.takeMemberRequests((from, connection) => this.#run(this.#serve(from, connection)))
+    this.#timer = env.timers.after(FIRST_CHECK_MS, () => this.#checkPeers(seeds))
+  }
+
+  close(): void {
+    this.#timer.cancel()
+  }
+
+  #checkPeers(also: readonly NetAddress[]): void {
+    const { env, cluster, membership, seeds } = this.#options
+    const states = cluster.peerStates()
+    const isCutOff = !states.some(({ connected }) => connected)
+    this.#timer = env.timers.after(CHECK_MS, () => this.#checkPeers(isCutOff ? seeds : []))
+    const stale = states.filter(
+      ({ mismatch }) =>
+        mismatch === 'identity' || (mismatch === 'one-way' && membership.list !== undefined),
+    )
+    for (const address of [...stale.map((state) => state.address), ...also]) {
+      this.#run(this.#call(address))
+    }
+  }
+
+  #run(exchange: Promise<void>): void {
+    exchange.catch((error: unknown) => {
+      const { env } = this.#options
+      if (!(error instanceof NetError || error instanceof ProtocolError)) {
+        return env.host.fatal('a membership request failed', error)
+      }
+      // The caller repeats its request, and the transport reports why a peer is unreachable.
+      env.log.debug('a membership request failed', { reason: error.message })
+    })
+  }
+
+  async #call(address: NetAddress): Promise<void> {
+    const { env, cluster, membership } = this.#options
+    const key = hostPort(address)
+    if (this.#calling.has(key)) return
+    this.#calling.add(key)
+    try {
+      const connection = await cluster.connectMember(address, TIMEOUT_MS)
+      const request = { kind: 'list', list: membership.list ?? null } as const
+      const response = await callMember(connection, request, { ...env, timeoutMs: TIMEOUT_MS })
+      if (response.kind === 'list' && response.list !== null) membership.merge(response.list)
+      if (response.kind === 'refused') this.#warn(key, response.reason)
+    } catch (error) {
+      if (!(error instanceof HandshakeError) || error.fault !== 'other-cluster') throw error
+      this.#warn(key, 'it belongs to another cluster')
+    } finally {
+      this.#calling.delete(key)
+    }
+  }
+
+  #warn(address: string, reason: string): void {
+    const fields = { event: 'node', address, reason }
+    this.#log.write('warn', address, 'a node refused to exchange the list of members', fields)
+  }
+
+  async #serve(from: NodeIdentity, connection: Connection): Promise<void> {
+    try {
+      const body = await readMemberMessage(connection, this.#options.env.timers, TIMEOUT_MS)
+      connection.write([encodeMemberMessage(await this.#respond(from, body))])
+    } finally {
+      connection.close()
+    }
+  }
+
+  async #respond(from: NodeIdentity, body: Uint8Array): Promise<MemberResponse> {
+    const { cluster, membership, admit } = this.#options
+    const request = decodeMemberRequest(body)
+    if (request.kind === 'join') return admit(from.directoryId, request)
+    // A copy of a node's directory, or one that was declared lost, must not announce its address in that node's name.
+    const connected = cluster.bootIdOf(from.nodeId)
+    if (from.nodeId === cluster.nodeId || (connected !== undefined && connected !== from.bootId)) {
+      return { kind: 'refused', reason: `another process of node ${from.nodeId} is running` }
+    }
+    const isCurrent =
+      cluster.store.replacedDirectories.current(voterOf(from.directoryId)) === from.directoryId
+    if (request.list !== null && isCurrent) membership.merge(request.list)
+    return { kind: 'list', list: membership.list ?? null }
+  }
+}

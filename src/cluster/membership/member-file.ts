@@ -1,0 +1,72 @@
+// `members.json` in the data directory: this node's id and its list of members. It exists from `Level.MEMBERSHIP` on, on nodes with a
+// Raft listener. Like the directory's identity, it survives damage of the journal.
+
+import type { NodeId } from '../../base/brand.ts'
+import { crc32c } from '../../base/crc32c.ts'
+import type { Disk } from '../../env/disk.ts'
+import { ProtocolError } from '../../protocol/errors.ts'
+import { readFileIfThere, writeFileWhole } from '../../storage/files.ts'
+import { StoreError } from '../../storage/store.ts'
+import type { PeerAddress } from '../transport/transport.ts'
+import { fieldsOf, wholeNumberOf, listOf, orNull, parseJson } from './json-fields.ts'
+import { type MemberList, parseMemberList, parseNodeId, parsePeerAddress } from './member-list.ts'
+
+export const MEMBER_FILE = 'members.json'
+const FORMAT = 'chronik-members'
+const VERSION = 1
+
+export interface MemberFile {
+  /** Null: the node was removed, its data is set aside, and the directory has yet to join again. */
+  readonly nodeId: NodeId | null
+  /** `--peers` at the last start, to tell which addresses an operator has changed since. */
+  readonly peers: readonly PeerAddress[]
+  readonly list: MemberList
+}
+
+/** Undefined: there is none. Fails with StoreError `corrupt`, or DiskError. */
+export async function readMemberFile(
+  disk: Disk,
+  directory: string,
+): Promise<MemberFile | undefined> {
+  if ((await disk.stat(directory))?.kind !== 'directory') return undefined
+  const path = `${directory}/${MEMBER_FILE}`
+  const bytes = await readFileIfThere(disk, path)
+  return bytes === undefined ? undefined : decodeMemberFile(bytes, path)
+}
+
+/** Durable when it resolves. */
+export function writeMemberFile(disk: Disk, directory: string, file: MemberFile): Promise<void> {
+  return writeFileWhole(disk, directory, MEMBER_FILE, encodeMemberFile(file))
+}
+
+export function encodeMemberFile({ nodeId, peers, list }: MemberFile): Uint8Array {
+  const content = { nodeId, peers, list }
+  const value = { format: FORMAT, version: VERSION, content, crc: crcOf(content) }
+  return new TextEncoder().encode(`${JSON.stringify(value)}\n`)
+}
+
+export function decodeMemberFile(bytes: Uint8Array, path: string): MemberFile {
+  try {
+    const { format, version, content, crc } = fieldsOf(parseJson(bytes), 'file')
+    if (wholeNumberOf(version, 'version') > VERSION) {
+      throw new StoreError('corrupt', `${path} was written by a newer version of Chronik`)
+    }
+    const { nodeId, peers, list } = fieldsOf(content, 'content')
+    if (format !== FORMAT || crc !== crcOf(content))
+      throw new ProtocolError('its checksum is wrong')
+    return {
+      nodeId: orNull(nodeId, parseNodeId),
+      peers: listOf(peers, 'peers', parsePeerAddress),
+      list: parseMemberList(list),
+    }
+  } catch (error) {
+    if (!(error instanceof ProtocolError)) throw error
+    throw new StoreError(
+      'corrupt',
+      `${path} is corrupt: ${error.message}. Delete the file; the node then gets the list of members from the other nodes`,
+    )
+  }
+}
+
+const crcOf = (content: unknown): number =>
+  crc32c(new TextEncoder().encode(JSON.stringify(content)))

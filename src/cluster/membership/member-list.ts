@@ -1,0 +1,103 @@
+// The members of a cluster and their Raft addresses, as one node knows them. A node needs this list before it can read the metadata, and
+// its metadata may be stale, so nodes also exchange their lists. Any two lists of one cluster can be merged in any order: a node is listed
+// or removed only after the metadata has committed that, ids are never reused, and each node versions its own address.
+
+import { asNodeId, type NodeId } from '../../base/brand.ts'
+import { hostPort } from '../../base/hosts.ts'
+import type { Voter } from '../../base/voter.ts'
+import type { NetAddress } from '../../env/network.ts'
+import type { PeerAddress } from '../transport/transport.ts'
+import { fieldsOf, wholeNumberOf, listOf, textOf } from './json-fields.ts'
+
+export interface Member extends Voter, PeerAddress {
+  /** Rises whenever the node announces another address. */
+  readonly addressEpoch: number
+}
+
+export interface MemberList {
+  readonly clusterId: string
+  /** Sorted by node id. Invariant: none of them is in `removed`. */
+  readonly members: readonly Member[]
+  /** Sorted. */
+  readonly removed: readonly NodeId[]
+}
+
+export const memberOf = (list: MemberList, nodeId: NodeId): Member | undefined =>
+  list.members.find((member) => member.nodeId === nodeId)
+
+export const isSameAddress = (a: NetAddress, b: NetAddress): boolean =>
+  hostPort(a).toLowerCase() === hostPort(b).toLowerCase()
+
+/** Of two addresses with the same epoch, the one in `own` stays. A list of another cluster changes nothing. */
+export function mergeLists(own: MemberList, other: MemberList): MemberList {
+  if (own.clusterId !== other.clusterId) return own
+  const removed = new Set([...own.removed, ...other.removed])
+  const members = new Map<NodeId, Member>()
+  for (const member of [...own.members, ...other.members]) {
+    const known = members.get(member.nodeId)
+    const isNewer =
+      known === undefined ||
+      (known.directoryId === member.directoryId && known.addressEpoch < member.addressEpoch)
+    if (isNewer && !removed.has(member.nodeId)) members.set(member.nodeId, member)
+  }
+  return {
+    clusterId: own.clusterId,
+    members: [...members.values()].toSorted((a, b) => a.nodeId - b.nodeId),
+    removed: [...removed].toSorted((a, b) => a - b),
+  }
+}
+
+/** The list in which this node has announced this address. */
+export function withAnnounced(list: MemberList, { nodeId, host, port }: PeerAddress): MemberList {
+  const members = list.members.map((member) =>
+    member.nodeId !== nodeId || isSameAddress(member, { host, port })
+      ? member
+      : { ...member, host, port, addressEpoch: member.addressEpoch + 1 },
+  )
+  return { ...list, members }
+}
+
+/**
+ * Applies the addresses that an operator has changed in `--peers` since it was `before`. An unchanged entry is ignored, because it may be
+ * older than what the node has announced.
+ */
+export function withPeersOption(
+  list: MemberList,
+  { peers, before }: Readonly<Record<'peers' | 'before', readonly PeerAddress[]>>,
+): MemberList {
+  const members = list.members.map((member) => {
+    const [given, old] = [peers, before].map((all) => all.find((p) => p.nodeId === member.nodeId))
+    if (given === undefined) return member
+    const isChanged = old === undefined ? member.addressEpoch === 0 : !isSameAddress(old, given)
+    return isChanged ? { ...member, host: given.host, port: given.port } : member
+  })
+  return { ...list, members }
+}
+
+/** From parsed JSON. Throws MalformedJson. */
+export function parseMemberList(value: unknown): MemberList {
+  const { clusterId, members, removed } = fieldsOf(value, 'members')
+  return {
+    clusterId: textOf(clusterId, 'clusterId'),
+    members: listOf(members, 'members', (member) => {
+      const { directoryId, addressEpoch } = fieldsOf(member, 'members')
+      return {
+        ...parsePeerAddress(member),
+        directoryId: textOf(directoryId, 'directoryId'),
+        addressEpoch: wholeNumberOf(addressEpoch, 'addressEpoch'),
+      }
+    }),
+    removed: listOf(removed, 'removed', parseNodeId),
+  }
+}
+
+export const parseNodeId = (value: unknown): NodeId => asNodeId(wholeNumberOf(value, 'nodeId'))
+
+export function parsePeerAddress(value: unknown): PeerAddress {
+  return { nodeId: parseNodeId(fieldsOf(value, 'address')['nodeId']), ...parseNetAddress(value) }
+}
+
+export function parseNetAddress(value: unknown): NetAddress {
+  const { host, port } = fieldsOf(value, 'address')
+  return { host: textOf(host, 'host'), port: wholeNumberOf(port, 'port', 65_535) }
+}

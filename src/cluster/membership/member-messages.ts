@@ -1,0 +1,157 @@
+// Requests on a membership connection (`transport/client-lane.ts`), which needs no session: the caller has proved the cluster secret, but
+// may have no node id yet, or be unknown to the node that it calls. One connection carries one request and its response, each as
+// u32 length · JSON.
+
+import type { NodeId } from '../../base/brand.ts'
+import type { LevelRange } from '../../base/format-level.ts'
+import type { Timers } from '../../env/env.ts'
+import { type Connection, type NetAddress, NetError } from '../../env/network.ts'
+import { ProtocolError } from '../../protocol/errors.ts'
+import {
+  fieldsOf,
+  wholeNumberOf,
+  listOf,
+  MalformedJson,
+  orNull,
+  parseJson,
+  textOf,
+} from './json-fields.ts'
+import { type MemberList, parseMemberList, parseNetAddress, parseNodeId } from './member-list.ts'
+
+const VERSION = 1
+const LENGTH_BYTES = 4
+const MESSAGE_BYTES_MAX = 1 << 20
+
+/** The two nodes merge each other's lists. */
+export interface ListRequest {
+  readonly kind: 'list'
+  readonly list: MemberList | null
+}
+
+/** The directory id is the one in the caller's handshake. */
+export interface JoinRequest {
+  readonly kind: 'join'
+  /** Of a node that was removed and joins again. */
+  readonly list: MemberList | null
+  readonly nodeId: NodeId | null
+  readonly address: NetAddress
+  /** False: the directory holds data, so it is admitted only if it is a member already, which has lost its member file. */
+  readonly isEmpty: boolean
+  readonly machine: string | null
+  readonly levels: LevelRange
+  readonly listenerNames: readonly string[]
+  /** From `--lost-directory`. */
+  readonly lostDirectories: readonly string[]
+}
+
+export type MemberRequest = ListRequest | JoinRequest
+
+export type MemberResponse =
+  | { readonly kind: 'list'; readonly list: MemberList | null }
+  /** `replaced`: the directories that took the place of lost ones (law R6). */
+  | {
+      readonly kind: 'admitted'
+      readonly nodeId: NodeId
+      readonly list: MemberList
+      readonly replaced: readonly string[]
+    }
+  | { readonly kind: 'refused'; readonly reason: string }
+  | { readonly kind: 'retry'; readonly reason: string }
+
+export function encodeMemberMessage(message: MemberRequest | MemberResponse): Uint8Array {
+  const body = Buffer.from(JSON.stringify({ version: VERSION, ...message }))
+  const length = Buffer.alloc(LENGTH_BYTES)
+  length.writeUInt32BE(body.length)
+  return Buffer.concat([length, body])
+}
+
+function fieldsIn(body: Uint8Array): Readonly<Record<string, unknown>> {
+  const fields = fieldsOf(parseJson(body), 'message')
+  if (fields['version'] !== VERSION) throw new MalformedJson('version')
+  return fields
+}
+
+const textsOf = (value: unknown, field: string): string[] =>
+  listOf(value, field, (text) => textOf(text, field))
+
+/** Throws ProtocolError. */
+export function decodeMemberRequest(body: Uint8Array): MemberRequest {
+  const { kind, nodeId, address, machine, levels, ...rest } = fieldsIn(body)
+  const list = orNull(rest['list'], parseMemberList)
+  if (kind === 'list') return { kind, list }
+  if (kind !== 'join') throw new MalformedJson('kind')
+  const { min, max } = fieldsOf(levels, 'levels')
+  return {
+    kind,
+    list,
+    nodeId: orNull(nodeId, parseNodeId),
+    address: parseNetAddress(address),
+    isEmpty: rest['isEmpty'] === true,
+    machine: orNull(machine, (name) => textOf(name, 'machine')),
+    levels: { min: wholeNumberOf(min, 'levels'), max: wholeNumberOf(max, 'levels') },
+    listenerNames: textsOf(rest['listenerNames'], 'listenerNames'),
+    lostDirectories: textsOf(rest['lostDirectories'], 'lostDirectories'),
+  }
+}
+
+/** Throws ProtocolError. */
+export function decodeMemberResponse(body: Uint8Array): MemberResponse {
+  const { kind, list, nodeId, replaced, reason } = fieldsIn(body)
+  if (kind === 'list') return { kind, list: orNull(list, parseMemberList) }
+  if (kind === 'refused' || kind === 'retry') return { kind, reason: textOf(reason, 'reason') }
+  if (kind !== 'admitted') throw new MalformedJson('kind')
+  return {
+    kind,
+    nodeId: parseNodeId(nodeId),
+    list: parseMemberList(list),
+    replaced: textsOf(replaced, 'replaced'),
+  }
+}
+
+/** Starts the connection and reads one message body. Fails with NetError or ProtocolError, and then destroys the connection. */
+export function readMemberMessage(
+  connection: Connection,
+  timers: Timers,
+  timeoutMs: number,
+): Promise<Uint8Array> {
+  const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>()
+  let bytes: Buffer | undefined = Buffer.alloc(0)
+  const fail = (error: Error): void => {
+    if (bytes === undefined) return
+    bytes = undefined
+    timeout.cancel()
+    reject(error)
+    connection.destroy()
+  }
+  const timeout = timers.after(timeoutMs, () =>
+    fail(new NetError('ETIMEDOUT', `no message within ${timeoutMs} ms`)),
+  )
+  connection.start({
+    onData: (chunk) => {
+      if (bytes === undefined) return
+      bytes = Buffer.concat([bytes, chunk])
+      if (bytes.length < LENGTH_BYTES) return
+      const length = bytes.readUInt32BE()
+      if (length > MESSAGE_BYTES_MAX) return fail(new ProtocolError(`a message of ${length} bytes`))
+      if (bytes.length < LENGTH_BYTES + length) return
+      timeout.cancel()
+      resolve(bytes.subarray(LENGTH_BYTES, LENGTH_BYTES + length))
+      bytes = undefined
+    },
+    onClose: (error) => fail(error ?? new NetError('ECONNRESET', 'the connection was closed')),
+  })
+  return promise
+}
+
+/** Sends the request, reads the response and ends the connection. Fails with NetError or ProtocolError. */
+export async function callMember(
+  connection: Connection,
+  request: MemberRequest,
+  { timers, timeoutMs }: { readonly timers: Timers; readonly timeoutMs: number },
+): Promise<MemberResponse> {
+  const response = readMemberMessage(connection, timers, timeoutMs)
+  connection.write([encodeMemberMessage(request)])
+  const body = await response
+  connection.destroy()
+  return decodeMemberResponse(body)
+}

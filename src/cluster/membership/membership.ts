@@ -1,0 +1,160 @@
+// This node's list of members: its one owner, which merges what the metadata and other nodes report, and keeps the member file current.
+
+import type { NodeId } from '../../base/brand.ts'
+import type { Voter } from '../../base/voter.ts'
+import type { Env, Timer } from '../../env/env.ts'
+import { isDiskError } from '../../storage/files.ts'
+import type { PeerAddress } from '../transport/transport.ts'
+import { encodeMemberFile, type MemberFile, writeMemberFile } from './member-file.ts'
+import {
+  type MemberList,
+  memberOf,
+  mergeLists,
+  withAnnounced,
+  withPeersOption,
+} from './member-list.ts'
+
+export interface MemberTableOptions {
+  readonly env: Pick<Env, 'disk' | 'timers' | 'log' | 'host'>
+  readonly dataDir: string
+  /** With the address at which the other nodes reach it. */
+  readonly self: Voter & PeerAddress
+  /** From `--peers`. */
+  readonly peers: readonly PeerAddress[]
+  readonly file: MemberFile | undefined
+}
+
+/** `addressesChanged`: the change is not one that the other nodes learn from the metadata. */
+export type MemberTableListener = (list: MemberList, addressesChanged: boolean) => void
+
+const RETRY_MS = 1_000
+
+export class MemberTable {
+  /** Resolves once this node knows that it was removed, after it has tried to record that. */
+  readonly removed: Promise<void>
+  readonly #options: MemberTableOptions
+  readonly #onRemoved: () => void
+  readonly #listeners: MemberTableListener[] = []
+  #list: MemberList | undefined
+  /** The directory's cluster. Until it is known, nothing is written: the list may be of a cluster that refuses the node. */
+  #clusterId: string | undefined
+  /** The content of the member file. */
+  #written: Uint8Array
+  #writing: Promise<boolean> = Promise.resolve(true)
+  #retry: Timer | undefined
+  #closed = false
+
+  constructor(options: MemberTableOptions) {
+    const { file, peers } = options
+    const { promise, resolve } = Promise.withResolvers<void>()
+    this.removed = promise
+    this.#onRemoved = resolve
+    this.#options = options
+    this.#clusterId = file?.list.clusterId
+    this.#written = file === undefined ? new Uint8Array() : encodeMemberFile(file)
+    if (file !== undefined) this.#set(withPeersOption(file.list, { peers, before: file.peers }))
+  }
+
+  /** Undefined until the cluster is known to be at `Level.MEMBERSHIP`; its members are then its founders. */
+  get list(): MemberList | undefined {
+    return this.#list
+  }
+
+  get clusterId(): string | undefined {
+    return this.#clusterId
+  }
+
+  get isRemoved(): boolean {
+    return this.#list?.removed.includes(this.#options.self.nodeId) === true
+  }
+
+  /** The other nodes. */
+  get peers(): readonly PeerAddress[] {
+    const { self, peers } = this.#options
+    return (this.#list?.members ?? peers).filter(({ nodeId }) => nodeId !== self.nodeId)
+  }
+
+  onChange(listener: MemberTableListener): void {
+    this.#listeners.push(listener)
+  }
+
+  /** The directory belongs to this cluster. */
+  bind(clusterId: string): void {
+    this.#clusterId = clusterId
+    if (this.#list?.clusterId !== clusterId) this.#list = undefined
+    void this.flush()
+  }
+
+  merge(other: MemberList): void {
+    if (other.clusterId !== (this.#clusterId ?? other.clusterId)) return
+    const { peers } = this.#options
+    const empty = { clusterId: other.clusterId, members: [], removed: [] }
+    this.#set(
+      this.#list === undefined
+        ? withPeersOption(mergeLists(empty, other), { peers, before: [] })
+        : mergeLists(this.#list, other),
+    )
+  }
+
+  /** A replacement disk of the node is at another address, and can't announce that before it has taken the lost one's place. */
+  announceFor(nodeId: NodeId, { host, port }: Omit<PeerAddress, 'nodeId'>): void {
+    if (this.#list !== undefined) this.#set(withAnnounced(this.#list, { nodeId, host, port }))
+  }
+
+  /** True once the present list is durable; false if the disk is full or the node is closing. */
+  flush(): Promise<boolean> {
+    this.#writing = this.#writing.then(() => this.#write())
+    return this.#writing
+  }
+
+  /** Nothing is written once it resolves. */
+  async close(): Promise<void> {
+    this.#closed = true
+    this.#retry?.cancel()
+    await this.#writing
+  }
+
+  #set(next: MemberList): void {
+    const { self } = this.#options
+    const isOwnEntry = memberOf(next, self.nodeId)?.directoryId === self.directoryId
+    const list = isOwnEntry ? withAnnounced(next, self) : next
+    const before = this.#list
+    if (this.#closed || JSON.stringify(list) === JSON.stringify(before)) return
+    this.#list = list
+    const addressesChanged = list.members.some(
+      ({ nodeId, addressEpoch }) =>
+        addressEpoch > ((before && memberOf(before, nodeId))?.addressEpoch ?? 0),
+    )
+    for (const listener of this.#listeners) listener(list, addressesChanged)
+    const written = this.flush()
+    if (this.isRemoved) void written.then(this.#onRemoved)
+  }
+
+  async #write(): Promise<boolean> {
+    const { env, dataDir, self, peers } = this.#options
+    const list = this.#list
+    // An empty directory of a removed founder records that too, so that it never founds a cluster.
+    const isBound = this.#clusterId !== undefined || this.isRemoved
+    if (this.#closed || list === undefined || !isBound) return false
+    const file = { nodeId: self.nodeId, peers, list }
+    const bytes = encodeMemberFile(file)
+    if (Buffer.compare(bytes, this.#written) === 0) return true
+    try {
+      await writeMemberFile(env.disk, dataDir, file)
+      this.#written = bytes
+      return true
+    } catch (error) {
+      if (this.#closed) return false
+      // Law R4: a failed fsync is not retried.
+      if (!isDiskError(error, 'ENOSPC')) {
+        return env.host.fatal('the list of members could not be persisted', error)
+      }
+      if (this.#retry === undefined) {
+        env.log.warn('the disk is full: the list of members could not be persisted')
+      }
+      this.#retry?.cancel()
+      this.#retry = env.timers.after(RETRY_MS, () => void this.flush())
+      return false
+    }
+  }
+}

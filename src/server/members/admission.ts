@@ -1,0 +1,112 @@
+// A member's side of a join: it checks the request against its own list, asks the controller for an id, and responds with all that the
+// joining node must store before it counts any peer.
+
+import type { NodeId } from '../../base/brand.ts'
+import { hostPort, isLoopback } from '../../base/hosts.ts'
+import {
+  isSameAddress,
+  type Member,
+  type MemberList,
+} from '../../cluster/membership/member-list.ts'
+import type { JoinRequest, MemberResponse } from '../../cluster/membership/member-messages.ts'
+import type { MemberTable } from '../../cluster/membership/membership.ts'
+import { type ControllerCommands, isUndecided } from '../../controller/commands.ts'
+import type { Store } from '../../storage/store.ts'
+
+export interface AdmissionOptions {
+  readonly membership: MemberTable
+  readonly store: Pick<Store, 'replacedDirectories'>
+  readonly isUp: (node: NodeId) => boolean
+}
+
+const refused = (reason: string): MemberResponse => ({ kind: 'refused', reason })
+const retry = (reason: string): MemberResponse => ({ kind: 'retry', reason })
+
+export class Admission {
+  readonly #options: AdmissionOptions
+  #controller: Pick<ControllerCommands, 'changeMember'> | undefined
+
+  constructor(options: AdmissionOptions) {
+    this.#options = options
+  }
+
+  /** Until then, only replacement disks are admitted, which need no controller. */
+  useController(controller: Pick<ControllerCommands, 'changeMember'>): void {
+    this.#controller = controller
+  }
+
+  async admit(directoryId: string, request: JoinRequest): Promise<MemberResponse> {
+    const { membership } = this.#options
+    if (request.list !== null && membership.list !== undefined) membership.merge(request.list)
+    const { list } = membership
+    const known = list?.members.find((member) => member.directoryId === directoryId)
+    if (!request.isEmpty) {
+      if (known !== undefined) return this.#admitted(known.nodeId)
+      if (list === undefined && this.#controller === undefined) return retry('the node is starting')
+      return refused(
+        "The data directory holds the data of another cluster or of a standalone node, and clusters can't be merged. " +
+          'Give an empty directory.',
+      )
+    }
+    if (list !== undefined && known === undefined) {
+      const verdict = this.#checkNewDirectory(list, request)
+      if (verdict !== undefined) return verdict
+    }
+    if (this.#controller === undefined) return retry('the node is waiting for a controller')
+    const { nodeId, address, machine, levels, listenerNames } = request
+    const result = await this.#controller.changeMember({
+      ...{ kind: 'join', nodeId, directoryId, raft: hostPort(address), machine },
+      ...{ levels, listenerNames },
+      usedIds: [...(list?.members.map((member) => member.nodeId) ?? []), ...(list?.removed ?? [])],
+    })
+    if (result.nodeId !== null) return this.#admitted(result.nodeId)
+    return (isUndecided(result) ? retry : refused)(result.errorMessage ?? '')
+  }
+
+  /** Undefined: it is a new node, for the controller to decide. */
+  #checkNewDirectory(
+    { members }: MemberList,
+    { nodeId, address, lostDirectories }: JoinRequest,
+  ): Promise<MemberResponse> | MemberResponse | undefined {
+    const { membership, isUp } = this.#options
+    const unlike = members.find(({ host }) => isLoopback(host) !== isLoopback(address.host))
+    if (unlike !== undefined) {
+      return refused(
+        `Node ${unlike.nodeId} has the Raft address ${hostPort(unlike)} and this node ${hostPort(address)}, ` +
+          'one of which is a loopback address. Give all nodes addresses that every node can reach.',
+      )
+    }
+    const resident = members.find((member) => isSameAddress(member, address))
+    const replaced = resident ?? members.find((member) => member.nodeId === nodeId)
+    if (replaced === undefined) return undefined
+    const lost = this.#directoryOf(replaced)
+    if (!lostDirectories.includes(lost) || (nodeId ?? replaced.nodeId) !== replaced.nodeId) {
+      // An empty directory at a member's address is usually that member after a failed mount.
+      const taken = resident === undefined ? `The id ${nodeId}` : `The address ${hostPort(address)}`
+      return refused(
+        `${taken} belongs to node ${replaced.nodeId}, which has another data directory (${lost}). Start that node with its own ` +
+          `directory, or give this one another ${resident === undefined ? 'id' : 'address'}. Only if that directory is permanently ` +
+          `lost, start once with --lost-directory ${lost}, or remove node ${replaced.nodeId} first.`,
+      )
+    }
+    if (isUp(replaced.nodeId)) return retry(`node ${replaced.nodeId} is still running`)
+    membership.announceFor(replaced.nodeId, address)
+    return this.#admitted(replaced.nodeId)
+  }
+
+  #directoryOf({ directoryId }: Member): string {
+    return this.#options.store.replacedDirectories.current(directoryId)
+  }
+
+  /**
+   * The replaced directories are read after the new member is durable in this node's list. So a disk replacement that runs at the same
+   * time is either in the response, or learns of the new member from this node and waits for it (decision 0043).
+   */
+  async #admitted(nodeId: NodeId): Promise<MemberResponse> {
+    const { membership, store } = this.#options
+    const isDurable = await membership.flush()
+    const { list } = membership
+    if (!isDurable || list === undefined) return retry("the node can't persist its list of members")
+    return { kind: 'admitted', nodeId, list, replaced: store.replacedDirectories.all }
+  }
+}

@@ -1,0 +1,41 @@
+// Carries joins and removals from the metadata into this node's list of members.
+
+import { Level } from '../../base/format-level.ts'
+import type { Member } from '../../cluster/membership/member-list.ts'
+import type { MemberTable } from '../../cluster/membership/membership.ts'
+import type { PeerAddress } from '../../cluster/transport/transport.ts'
+import { levelOf, type MetadataImage } from '../../controller/metadata-image.ts'
+import type { MetadataView } from '../../controller/metadata-view.ts'
+import type { NetAddress } from '../../env/network.ts'
+
+/** `configured`: the addresses in this node's options, for founders that have not registered. Returns the function that stops it. */
+export function followMembers(
+  metadata: Pick<MetadataView, 'image' | 'onChange'>,
+  membership: MemberTable,
+  configured: readonly PeerAddress[],
+): () => void {
+  let merged: MetadataImage['members'] | undefined
+  const follow = (): void => {
+    const { image } = metadata
+    if (levelOf(image) < Level.MEMBERSHIP || image.members === merged) return
+    merged = image.members
+    const members = [...merged.values()].flatMap(({ nodeId, directoryId, raft }): Member[] => {
+      const address = configured.find((peer) => peer.nodeId === nodeId) ?? addressOf(raft)
+      if (address === undefined) return []
+      return [{ nodeId, host: address.host, port: address.port, directoryId, addressEpoch: 0 }]
+    })
+    const removed = [...image.removedMembers.keys()]
+    membership.merge({ clusterId: image.clusterId, members, removed })
+  }
+  follow()
+  return metadata.onChange(follow)
+}
+
+function addressOf(text: string | null): NetAddress | undefined {
+  if (text === null) return undefined
+  const colon = text.lastIndexOf(':')
+  return {
+    host: text.slice(0, colon).replace(/^\[(.*)\]$/, '$1'),
+    port: Number(text.slice(colon + 1)),
+  }
+}

@@ -1,0 +1,178 @@
+// How an empty directory joins a cluster: it asks any member until it is admitted, and records its id. The node then starts again, as a
+// member.
+
+import { asNodeId } from '../../base/brand.ts'
+import { KNOWN_LEVELS } from '../../base/format-level.ts'
+import { hostPort } from '../../base/hosts.ts'
+import { type MemberFile, writeMemberFile } from '../../cluster/membership/member-file.ts'
+import { isSameAddress } from '../../cluster/membership/member-list.ts'
+import {
+  callMember,
+  type JoinRequest,
+  type MemberResponse,
+} from '../../cluster/membership/member-messages.ts'
+import {
+  type DialContext,
+  dialMember,
+  HandshakeError,
+} from '../../cluster/transport/client-lane.ts'
+import { type Encryption, transportEncryption } from '../../cluster/transport/encryption.ts'
+import { NONCE_BYTES } from '../../cluster/transport/handshake-messages.ts'
+import { reachFaultOf, unreachedText } from '../../cluster/transport/unreached.ts'
+import type { Env } from '../../env/env.ts'
+import { type NetAddress, NetError, NO_ENCRYPTION, OTHER_KEY } from '../../env/network.ts'
+import { QuietLog } from '../../env/quiet-log.ts'
+import { ProtocolError } from '../../protocol/errors.ts'
+import type { Store } from '../../storage/store.ts'
+import { type ClusterOptions, foundersOf, raftAddressOf } from '../cluster-options.ts'
+import { type ChronikOptions, DEFAULT_LISTENERS, OptionsError } from '../options.ts'
+
+export interface JoinParts {
+  readonly env: Env
+  readonly dataDir: string
+  readonly store: Store
+  readonly encryption: Encryption
+  /** Of a removed node that joins again. */
+  readonly file: MemberFile | undefined
+  readonly onWaiting: (reason: string) => void
+}
+
+type Outcome =
+  | Exclude<MemberResponse, { kind: 'list' }>
+  /** The address is probably wrong, but a node that is stopping looks the same for a moment. */
+  | { readonly kind: 'unusable'; readonly reason: string }
+
+const CONNECT_MS_MAX = 3_000
+/** Longer than a member waits for the controller. */
+const RESPONSE_MS_MAX = 30_000
+const RETRY_MS = 500
+/** After so many rounds in which no address was usable, the start fails. */
+const UNUSABLE_ROUNDS_MAX = 3
+const LOG_INTERVAL_MS = 10_000
+
+const NOT_RAFT =
+  'it is not the Raft port of a Chronik node; give the address from --raft or --peers of a member, not its Kafka or HTTP address'
+const OTHER_SECRET = "the cluster secrets differ; give this node a copy of the members' secret file"
+
+/** Resolves when the member file is durable. Waits as long as no member is reachable. Fails with OptionsError if the node is refused. */
+export async function joinCluster(
+  options: ChronikOptions,
+  cluster: ClusterOptions,
+  parts: JoinParts,
+): Promise<void> {
+  const { env, dataDir, store, file, onWaiting } = parts
+  const request = { ...requestOf(options, cluster, file), isEmpty: !isUsed(store) }
+  const known = [...(cluster.join ?? []), ...(file?.list.members ?? [])]
+  const seeds = known.filter(
+    (seed, i) =>
+      !isSameAddress(seed, request.address) && known.findIndex((s) => isSameAddress(s, seed)) === i,
+  )
+  const context = dialContext(cluster, parts)
+  const log = new QuietLog({ ...env, intervalMs: LOG_INTERVAL_MS })
+  for (let unusableRounds = 0; ;) {
+    const reasons: string[] = []
+    let unusable = 0
+    for (const seed of seeds) {
+      const outcome = await ask(context, seed, request)
+      if (outcome.kind === 'admitted') {
+        // Law R6: before it counts any peer, the node must know which directories no longer count.
+        await store.replacedDirectories.accept(outcome.replaced)
+        const { nodeId, list } = outcome
+        await writeMemberFile(env.disk, dataDir, { nodeId, peers: foundersOf(cluster), list })
+        env.log.info('joined the cluster', { event: 'node', node: nodeId, cluster: list.clusterId })
+        return
+      }
+      const reason = `${hostPort(seed)}: ${outcome.reason}`
+      if (outcome.kind === 'refused') throw refusal(reason)
+      if (outcome.kind === 'unusable') unusable++
+      reasons.push(reason)
+    }
+    const reason = reasons.join('; ')
+    unusableRounds = unusable === seeds.length ? unusableRounds + 1 : 0
+    if (unusableRounds >= UNUSABLE_ROUNDS_MAX) throw refusal(reason)
+    onWaiting(`it is waiting to join its cluster through ${reason}`)
+    log.warn('the node is waiting to join its cluster', { reason })
+    await new Promise<void>((resolve) => void env.timers.after(RETRY_MS, resolve))
+  }
+}
+
+const isUsed = (store: Store): boolean => store.suspect || [...store.logs()].length > 0
+
+const refusal = (reason: string): OptionsError => new OptionsError(`can't join through ${reason}`)
+
+function requestOf(
+  options: ChronikOptions,
+  cluster: ClusterOptions,
+  file: MemberFile | undefined,
+): Omit<JoinRequest, 'isEmpty'> {
+  const { nodeId, machine = null, levels = KNOWN_LEVELS, listeners = DEFAULT_LISTENERS } = options
+  return {
+    kind: 'join',
+    list: file?.list ?? null,
+    nodeId: nodeId === undefined ? null : asNodeId(nodeId),
+    address: raftAddressOf(nodeId, cluster),
+    machine,
+    levels,
+    listenerNames: listeners.map(({ name }) => name),
+    lostDirectories: cluster.lostDirectory?.split(',').map((name) => name.trim()) ?? [],
+  }
+}
+
+function dialContext({ secret }: ClusterOptions, parts: JoinParts): DialContext {
+  const { env, store } = parts
+  const key = secret === undefined ? undefined : new TextEncoder().encode(secret)
+  const bootId = Buffer.from(env.random.bytes(16)).toString('base64url')
+  return {
+    env,
+    // The node id in the hello of a membership connection is not checked.
+    self: { nodeId: asNodeId(0), directoryId: store.directoryId, bootId },
+    secret: key,
+    encryption: transportEncryption(parts.encryption, key),
+    nonce: () => env.random.bytes(NONCE_BYTES),
+    opened: () => {},
+    gone: () => {},
+  }
+}
+
+async function ask(context: DialContext, seed: NetAddress, request: JoinRequest): Promise<Outcome> {
+  const { timers } = context.env
+  try {
+    const connection = await dialMember(context, seed, CONNECT_MS_MAX)
+    const response = await callMember(connection, request, { timers, timeoutMs: RESPONSE_MS_MAX })
+    if (response.kind === 'list') throw new ProtocolError('it is not a response to a join')
+    return response
+  } catch (error) {
+    if (error instanceof HandshakeError) return handshakeOutcome(error)
+    if (error instanceof ProtocolError) {
+      return { kind: 'unusable', reason: `its response is malformed: ${error.message}` }
+    }
+    if (!(error instanceof NetError)) throw error
+    if (error.code === OTHER_KEY) return { kind: 'unusable', reason: OTHER_SECRET }
+    if (error.code === NO_ENCRYPTION) {
+      return { kind: 'unusable', reason: `it has no cluster secret for TLS, or ${NOT_RAFT}` }
+    }
+    return { kind: 'retry', reason: unreachedText(reachFaultOf(error.code), seed, error.message) }
+  }
+}
+
+function handshakeOutcome({ fault, detail }: HandshakeError): Outcome {
+  switch (fault) {
+    case 'secret-mismatch':
+      return { kind: 'unusable', reason: OTHER_SECRET }
+    // A Kafka listener closes the connection, because the hello reads as a request of a gigabyte.
+    case 'closed':
+    case 'foreign':
+      return { kind: 'unusable', reason: NOT_RAFT }
+    // Versions without joins can't read the hello's purpose.
+    case 'malformed':
+      return {
+        kind: 'unusable',
+        reason:
+          'it runs a version of Chronik that nodes cannot join; upgrade all nodes of the cluster first',
+      }
+    case 'other':
+      return { kind: 'retry', reason: detail }
+    default:
+      return { kind: 'unusable', reason: detail }
+  }
+}

@@ -1,0 +1,80 @@
+// Which node this process is, decided from its options and the member file before anything is opened.
+
+import { asNodeId, type NodeId } from '../../base/brand.ts'
+import { type MemberFile, readMemberFile } from '../../cluster/membership/member-file.ts'
+import type { Env } from '../../env/env.ts'
+import { founderOf, raftAddressOf } from '../cluster-options.ts'
+import { type ChronikOptions, OptionsError } from '../options.ts'
+import { setAside } from './set-aside.ts'
+
+/** The node was removed from its cluster, and its options do not let it join again. Starting it again can't help. */
+export class NodeRemovedError extends Error {
+  override readonly name = 'NodeRemovedError'
+
+  constructor(nodeId: number) {
+    super(
+      `node ${nodeId} was removed from its cluster and can be switched off. To add this machine again under a new id, ` +
+        'start it with --join and without --node-id',
+    )
+  }
+}
+
+export interface StartIdentity {
+  /** While the node is joining, a placeholder that is stored and sent nowhere. */
+  readonly nodeId: NodeId
+  /** The directory must ask a cluster for an id. */
+  readonly isJoining: boolean
+  /** With the node's id and its advertised Raft address filled in. */
+  readonly options: ChronikOptions
+  readonly file: MemberFile | undefined
+}
+
+/** Sets the data of a removed node aside if it is to join again. Fails with OptionsError, NodeRemovedError, StoreError or DiskError. */
+export async function identify(
+  asked: ChronikOptions,
+  env: Pick<Env, 'disk' | 'log'>,
+  dataDir: string,
+): Promise<StartIdentity> {
+  const { cluster } = asked
+  let file = await readMemberFile(env.disk, dataDir)
+  if (file !== undefined && file.nodeId !== null && file.list.removed.includes(file.nodeId)) {
+    const mayJoin = cluster?.join !== undefined && asked.nodeId !== file.nodeId
+    if (!mayJoin) throw new NodeRemovedError(file.nodeId)
+    file = await setAside(env, dataDir, file)
+  }
+  const known = knownIdOf(asked, file, dataDir)
+  const nodeId = asNodeId(known ?? asked.nodeId ?? 1)
+  const raft = cluster && {
+    cluster: { ...cluster, advertisedRaft: raftAddressOf(asked.nodeId, cluster) },
+  }
+  return { nodeId, isJoining: known === undefined, options: { ...asked, nodeId, ...raft }, file }
+}
+
+/** Undefined: the node has to join. */
+function knownIdOf(
+  { nodeId: given, cluster }: ChronikOptions,
+  file: MemberFile | undefined,
+  dataDir: string,
+): number | undefined {
+  const mayJoin = cluster?.join !== undefined
+  const founder = cluster && founderOf(given, cluster)
+  if (file === undefined) return founder?.nodeId ?? (mayJoin ? undefined : (given ?? 1))
+  const { nodeId, list } = file
+  if (nodeId === null) {
+    if (mayJoin) return undefined
+    throw new OptionsError(`${dataDir} belonged to a removed node; start it with --join`)
+  }
+  if (given !== undefined && given !== nodeId) throw otherNode(dataDir, nodeId, given)
+  if (mayJoin && founder === undefined && list.members.length + list.removed.length === 1) {
+    throw new OptionsError(
+      `${dataDir} holds the data of a cluster of one node, and clusters can't be merged; give an empty data directory. ` +
+        'To grow that cluster, start this node without --join and let the other nodes join it',
+    )
+  }
+  return nodeId
+}
+
+export const otherNode = (dataDir: string, owner: number, given: number): OptionsError =>
+  new OptionsError(
+    `${dataDir} holds the data of node ${owner}, not of node ${given}; start with node id ${owner}, or give another data directory`,
+  )

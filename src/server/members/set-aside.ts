@@ -1,0 +1,43 @@
+// Sets the data of a removed node aside, so that its directory can join again as a new node. Nothing is deleted.
+
+import { type MemberFile, writeMemberFile } from '../../cluster/membership/member-file.ts'
+import type { Env } from '../../env/env.ts'
+
+const LOCK_FILE = 'lock'
+/** Only Chronik's own entries move: the directory may be the root of a volume. */
+const NODE_DATA =
+  /^((chronik|replaced|suspect)\.json|damaged\.\d+|checkpoint|journal|logs)([.-]\w+)?$/
+
+/** The member file changes last, so an interrupted call is repeated at the next start. Fails with DiskError. */
+export async function setAside(
+  { disk, log }: Pick<Env, 'disk' | 'log'>,
+  dataDir: string,
+  file: MemberFile,
+): Promise<MemberFile> {
+  const lock = await disk.lock(`${dataDir}/${LOCK_FILE}`)
+  try {
+    const aside = `${dataDir}/removed.${file.nodeId}.${file.list.clusterId}`
+    await disk.makeDirectory(aside)
+    await disk.syncDirectory(dataDir)
+    for (const { name } of await disk.list(dataDir)) {
+      if (NODE_DATA.test(name)) {
+        await disk.rename(`${dataDir}/${name}`, `${aside}/${name}`)
+      }
+    }
+    await disk.syncDirectory(aside)
+    await disk.syncDirectory(dataDir)
+    const joining = { ...file, nodeId: null }
+    await writeMemberFile(disk, dataDir, joining)
+    log.warn(
+      'this node was removed from its cluster; its data is set aside, and it joins as a new node',
+      {
+        event: 'node',
+        node: file.nodeId,
+        setAside: aside,
+      },
+    )
+    return joining
+  } finally {
+    await lock.release()
+  }
+}
