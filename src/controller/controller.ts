@@ -71,6 +71,8 @@ import type {
   ReassignOptions,
   ReassignPartition,
 } from './reassignment/commands.ts'
+import { ReassignmentDriver } from './reassignment/driver.ts'
+import { placementNodes } from './placement.ts'
 import { notDone, refusals } from './refusals.ts'
 import { decideRegistration } from './register-broker.ts'
 import { TokenCommands } from './token-commands.ts'
@@ -122,6 +124,7 @@ export class Controller implements MetadataView {
   readonly #topicCommands: TopicCommands
   readonly #accessCommands: AccessCommands
   readonly #tokenCommands: TokenCommands
+  readonly #reassignments: ReassignmentDriver
   #listeners: readonly ((change: MetadataChange) => void)[] = []
   #onReady: (() => void) | undefined
   #stopObserving: (() => void) | undefined
@@ -183,8 +186,13 @@ export class Controller implements MetadataView {
       onApplied: (before, image, records) => this.#onApplied(before, image, records),
       onServing: () => {
         if (this.image.clusterId === '') void this.#form(clusterId ?? newUuid(env.random), members)
+        this.#reassignments.wake()
         this.#checkReady()
       },
+    })
+    this.#reassignments = new ReassignmentDriver({
+      ...{ env, nodeId, log, machine: this.#machine, configs: () => this.brokerConfigs() },
+      health: { isUp, isReachable: (node) => buildOf(node) !== undefined },
     })
   }
 
@@ -238,6 +246,7 @@ export class Controller implements MetadataView {
   /** Stops following the log, which stays open. */
   close(): void {
     this.#stopObserving?.()
+    this.#reassignments.close()
     this.#machine.close()
   }
 
@@ -435,14 +444,9 @@ export class Controller implements MetadataView {
   }
 
   #context(state: MetadataState): CommandContext {
-    const nodes = [...state.brokers.values()].map(({ nodeId, rack }) => ({
-      nodeId,
-      rack,
-      up: this.#isUp(nodeId),
-    }))
     const broker = this.brokerConfigs()
     return {
-      nodes: nodes.toSorted((a, b) => a.nodeId - b.nodeId),
+      nodes: placementNodes(state, this.#isUp),
       broker,
       newId: () => newUuid(this.#env.random),
       bounds: this.#bounds,
@@ -466,6 +470,7 @@ export class Controller implements MetadataView {
   #changed(change: MetadataChange): void {
     if (change.brokerConfigsChanged) this.#configs.forget()
     for (const listener of this.#listeners) listener(change)
+    this.#reassignments.wake(change)
     this.#checkReady()
   }
 }

@@ -18,6 +18,7 @@ import { internalTopicSpec } from './internal-topics.ts'
 import { type MetadataRecord, newPartitionRecords } from './metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata-state.ts'
 import { checkAssignments, place } from './placement.ts'
+import { replicationFactorOf } from './reassignment/membership.ts'
 
 export const topicOfKey = (state: MetadataState, key: TopicKey): TopicImage | undefined =>
   key.name === undefined ? state.topicsById.get(key.id) : state.topics.get(key.name)
@@ -121,7 +122,7 @@ function decideOne(
   }
   const bound = checkBounds(state, { topics: 0, partitions: added }, context)
   if (bound !== undefined) return bound
-  const replicationFactor = topic.partitions[0]?.replicas.length ?? 1
+  const replicationFactor = replicationFactorOf(topic.partitions[0]!)
   const placed =
     assignments === null
       ? place(nodes, { from: has, count: added, replicationFactor })

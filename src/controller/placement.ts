@@ -2,6 +2,8 @@
 
 import { asNodeId, type NodeId } from '../base/brand.ts'
 import { type CommandResult, failed } from './commands.ts'
+import { isLeaving } from './members/member-image.ts'
+import type { MetadataImage } from './metadata-image.ts'
 import type { Assignments } from './metadata-records.ts'
 
 export type Placement =
@@ -11,30 +13,60 @@ export type Placement =
 export interface PlacementNode {
   readonly nodeId: NodeId
   readonly rack: string | null
+  /** Nodes of one machine never hold replicas of the same partition. Null or absent: it has a machine of its own. */
+  readonly machine?: string | null
   /** Reachable for the controller: only such nodes lead first, and they are taken first where there is a choice. */
   readonly up: boolean
 }
 
+/** The nodes that may get new replicas, ascending: those that are registered and not leaving. */
+export function placementNodes(
+  image: Pick<MetadataImage, 'brokers' | 'members'>,
+  isUp: (node: NodeId) => boolean,
+): PlacementNode[] {
+  return [...image.brokers.values()]
+    .filter(({ nodeId }) => !isLeaving(image, nodeId))
+    .map(({ nodeId, rack }) => {
+      return { nodeId, rack, machine: image.members.get(nodeId)?.machine ?? null, up: isUp(nodeId) }
+    })
+    .toSorted((a, b) => a.nodeId - b.nodeId)
+}
+
+/** Equal for nodes that share a rack; likewise `machineOf`. */
+export const rackOf = ({ rack, nodeId }: PlacementNode): string | NodeId => rack ?? nodeId
+export const machineOf = ({ machine, nodeId }: PlacementNode): string | NodeId => machine ?? nodeId
+
+/** The highest replication factor that the nodes allow. */
+export const machineCount = (nodes: readonly PlacementNode[]): number =>
+  new Set(nodes.map(machineOf)).size
+
+/** One, three or five: an even number of voters tolerates no more failures than one fewer. */
+export const oddQuorumSize = (machines: number): number =>
+  machines >= 5 ? 5 : machines >= 3 ? 3 : 1
+
 /**
  * Spreads partitions over the nodes: leaders in turn, the other replicas shifted, so that a node's partitions are shared by all
  * others when it fails; no two replicas of a partition in one rack while there are racks enough (as Kafka's
- * StripedReplicaPlacer). `from` tells how many partitions were placed before.
+ * StripedReplicaPlacer), and never on one machine. `from` tells how many partitions were placed before.
  */
 export function place(
   nodes: readonly PlacementNode[],
   { from, count, replicationFactor }: { from: number; count: number; replicationFactor: number },
 ): Placement {
-  if (replicationFactor > nodes.length) {
+  const machines = machineCount(nodes)
+  if (replicationFactor > machines) {
+    const where =
+      machines === nodes.length ? '' : ` on ${machines} machine${machines === 1 ? '' : 's'}`
     const error = failed(
       'INVALID_REPLICATION_FACTOR',
       `Unable to replicate the partition ${replicationFactor} time(s): ` +
-        `the cluster has ${nodes.length === 1 ? 'one node' : `${nodes.length} nodes`}.`,
+        `the cluster has ${nodes.length === 1 ? 'one node' : `${nodes.length} nodes`}${where}.`,
     )
     return { ok: false, error }
   }
   const up = nodes.filter((node) => node.up)
   const leaders = interleaveRacks(up.length > 0 ? up : nodes)
-  const pool = up.length >= replicationFactor ? leaders : interleaveRacks(nodes)
+  const pool = machineCount(up) >= replicationFactor ? leaders : interleaveRacks(nodes)
   // Replicas depend on whose turn it is to lead and on how far the others are shifted: thousands of partitions have few combinations.
   const others = Math.max(1, pool.length - 1)
   const chosen = new Map<number, readonly NodeId[]>()
@@ -60,10 +92,10 @@ function replicasAfter(
   const shift = Math.floor(turn / pool.length) + pool.indexOf(leader)
   const ordered = others.map((_, i) => others[(shift + i) % others.length]!)
   const chosen = [leader]
-  const rackOf = (node: PlacementNode): string => node.rack ?? `node ${node.nodeId}`
   while (chosen.length < replicationFactor) {
     const racks = new Set(chosen.map(rackOf))
-    const left = ordered.filter((node) => !chosen.includes(node))
+    const machines = new Set(chosen.map(machineOf))
+    const left = ordered.filter((node) => !machines.has(machineOf(node)))
     // Without a majority of its replicas up, and whole, the partition would not be led.
     const up = left.filter((node) => node.up)
     const able = up.length > 0 ? up : left
@@ -92,8 +124,7 @@ export function checkAssignments(
   replicationFactor = chosen[0]?.length ?? 0,
 ): Placement {
   for (const brokerIds of chosen) {
-    const known = nodes.map(({ nodeId }) => nodeId)
-    const problem = assignmentProblem(known, brokerIds, replicationFactor)
+    const problem = assignmentProblem(nodes, brokerIds, replicationFactor)
     if (problem !== undefined) {
       return { ok: false, error: failed('INVALID_REPLICA_ASSIGNMENT', problem) }
     }
@@ -102,7 +133,7 @@ export function checkAssignments(
 }
 
 export function assignmentProblem(
-  nodes: readonly NodeId[],
+  nodes: readonly PlacementNode[],
   brokerIds: readonly number[],
   replicationFactor: number,
 ): string | undefined {
@@ -111,9 +142,13 @@ export function assignmentProblem(
   if (new Set(brokerIds).size !== brokerIds.length) {
     return `The manual partition assignment includes a broker twice: ${brokerIds.join(',')}.`
   }
-  const unknown = brokerIds.find((id) => !nodes.includes(asNodeId(id)))
+  const unknown = brokerIds.find((id) => nodes.every(({ nodeId }) => nodeId !== id))
   if (unknown !== undefined) {
-    return `The manual partition assignment includes broker ${unknown}, which is not registered.`
+    return `The manual partition assignment includes broker ${unknown}, which is not registered or is leaving the cluster.`
+  }
+  const chosen = nodes.filter(({ nodeId }) => brokerIds.includes(nodeId))
+  if (machineCount(chosen) < chosen.length) {
+    return `The manual partition assignment ${brokerIds.join(',')} includes two brokers of one machine.`
   }
   if (brokerIds.length !== replicationFactor) {
     return (

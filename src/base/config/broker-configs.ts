@@ -19,6 +19,7 @@ import { encryptionConfigs } from './encryption-configs.ts'
 import { loginConfigs } from './login-configs.ts'
 import { objectStoreConfigs } from './object-store-configs.ts'
 import { quotaConfigs } from './quota-configs.ts'
+import { reassignmentConfigs } from './reassignment-configs.ts'
 import { superusersProblem } from './superusers.ts'
 import { tierCopyingConfigs } from './tier-copying-configs.ts'
 import { tierReadingConfigs } from './tier-reading-configs.ts'
@@ -246,9 +247,9 @@ export const brokerConfigs = {
     min: -1,
     importance: 'high',
     documentation:
-      'The replication factor of __consumer_offsets. The config applies only when __consumer_offsets is created. With -1, ' +
+      'The replication factor of __consumer_offsets. A positive value applies only when the topic is created. With -1, ' +
       'the replication factor is five or, in a smaller cluster, the largest odd number that does not exceed the number of ' +
-      'nodes.',
+      'nodes, and it follows the cluster as nodes join and leave.',
     refuse: AUTO_OR_POSITIVE,
   }),
   'offset.metadata.max.bytes': intConfig({
@@ -353,6 +354,7 @@ export const brokerConfigs = {
   }),
   ...loginConfigs,
   ...quotaConfigs,
+  ...reassignmentConfigs,
   ...objectStoreConfigs,
   ...tierCopyingConfigs,
   ...tierReadingConfigs,

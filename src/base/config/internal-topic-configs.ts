@@ -16,8 +16,8 @@ const replicationFactor = (topic: string) =>
     min: -1,
     importance: 'high',
     documentation:
-      `The replication factor of ${topic}. The config applies only when ${topic} is created. With -1, it is derived ` +
-      'from the size of the cluster, as for offsets.topic.replication.factor.',
+      `The replication factor of ${topic}. A positive value applies only when the topic is created. With -1, it follows ` +
+      'the size of the cluster, as for offsets.topic.replication.factor.',
     refuse: (value) =>
       value === 0
         ? 'give a positive replication factor, or -1 to derive it from the cluster size'

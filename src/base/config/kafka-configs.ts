@@ -218,12 +218,8 @@ const kafkaOnly: readonly KafkaOnly[] = [
 /** What is not on Kafka's list of broker configs, and is said all the same: by tools, by files of older versions. */
 const unlisted: readonly KafkaOnly[] = [
   {
-    names: [
-      'leader.replication.throttled.rate',
-      'follower.replication.throttled.rate',
-      'replica.alter.log.dirs.io.max.bytes.per.second',
-    ],
-    why: 'replication throttling is not available yet',
+    names: ['replica.alter.log.dirs.io.max.bytes.per.second'],
+    why: 'a node has one data directory, so replicas never move between directories',
   },
   {
     names: ['rsm.config.', 'rlmm.config.'],

@@ -13,12 +13,12 @@ import {
   onlyDefault,
   stringConfig,
 } from './definition.ts'
+import { throttledReplicas } from './reassignment-configs.ts'
 
 const DAY_MS = 24 * 60 * 60 * 1000
 const HOURS = 60 * 60 * 1000
 const MINUTES = 60 * 1000
 
-const NO_THROTTLE = 'replication throttling is not available yet'
 const NO_UPLOAD_LAG = 'a segment is uploaded as soon as it is closed'
 const DECOMPRESSED_BYTES_MAX = 2 ** 31 - 9
 const ONE_LZ4_LEVEL = 'the broker supports only one lz4 level'
@@ -100,22 +100,14 @@ export const topicConfigs = {
     documentation:
       'The maximum time between fsyncs. Chronik satisfies any flush interval, because it fsyncs every record before acknowledging it.',
   }),
-  'follower.replication.throttled.replicas': listConfig({
-    default: [],
-    documentation: 'Replicas whose replication is throttled on the follower.',
-    refuse: onlyDefault<readonly string[]>([], NO_THROTTLE),
-  }),
+  'follower.replication.throttled.replicas': throttledReplicas('follower'),
   'index.interval.bytes': intConfig({
     default: 4096,
     min: 0,
     synonyms: ['log.index.interval.bytes'],
     documentation: 'The number of segment bytes between two entries of the offset index.',
   }),
-  'leader.replication.throttled.replicas': listConfig({
-    default: [],
-    documentation: 'Replicas whose replication is throttled on the leader.',
-    refuse: onlyDefault<readonly string[]>([], NO_THROTTLE),
-  }),
+  'leader.replication.throttled.replicas': throttledReplicas('leader'),
   'local.retention.bytes': longConfig({
     default: -2,
     min: -2,

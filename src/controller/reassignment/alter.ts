@@ -1,5 +1,7 @@
 // Decides AlterPartitionReassignments (KIP-455, KIP-860). It records targets only; the driver sets the steps.
 
+import type { LogId } from '../../base/brand.ts'
+import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import type { Voter } from '../../base/voter.ts'
 import type { Decision } from '../../replicated/state-machine.ts'
 import { type CommandResult, DONE, failed } from '../commands.ts'
@@ -7,13 +9,15 @@ import { logIdOf, type MetadataImage } from '../metadata-image.ts'
 import type { MetadataRecord } from '../metadata-records.ts'
 import { assignmentProblem, type PlacementNode } from '../placement.ts'
 import type { ReassignPartition } from './commands.ts'
-import { levelRefusal, votersRecord } from './groups.ts'
-import { type GroupMembership, holdersOf, membershipOf, nodeIdsOf, targetOf } from './membership.ts'
+import { levelRefusal, votersOn, votersRecords } from './groups.ts'
+import { replicationFactorMin } from './internal-replication.ts'
+import { type GroupMembership, membershipOf, nodeIdsOf, targetOf } from './membership.ts'
 import { stepIdOf, withNewTarget } from './transitions.ts'
 
 export interface AlterContext {
   /** The nodes that may take replicas. */
   readonly nodes: readonly PlacementNode[]
+  readonly broker: BrokerConfigs
   /** `topic-partition` of the items that the request has more than once. */
   readonly twice: ReadonlySet<string>
   readonly allowReplicationFactorChange: boolean
@@ -27,7 +31,7 @@ export function decideAlterReassignments(
   context: AlterContext,
 ): Decision<MetadataRecord, CommandResult[]> {
   const moment = { stepId: stepIdOf(image, context.era), nowMs: context.nowMs }
-  const changes: MetadataRecord[] = []
+  const changed = new Map<LogId, GroupMembership>()
   const response = items.map((item) => {
     const name = `${item.topic}-${item.partition}`
     if (context.twice.has(name)) {
@@ -45,11 +49,19 @@ export function decideAlterReassignments(
         ? cancelledTarget(group, name, context)
         : (levelRefusal(image) ?? chosenTarget(image, group, item.replicas, context))
     if ('errorCode' in target) return target
+    const sizeMin = replicationFactorMin(image, topic, context)
+    if (target.length < sizeMin) {
+      return failed(
+        'INVALID_REPLICATION_FACTOR',
+        `The internal topic ${topic.name} has at least ${sizeMin} replicas in a cluster of this size, ` +
+          'unless a broker config sets its replication factor.',
+      )
+    }
     const next = withNewTarget(group, target, moment)
-    if (next !== group) changes.push(votersRecord(logIdOf(topic, partition.index), next))
+    if (next !== group) changed.set(logIdOf(topic, partition.index), next)
     return DONE
   })
-  return { changes, response }
+  return { changes: votersRecords(changed), response }
 }
 
 function cancelledTarget(
@@ -77,11 +89,7 @@ function chosenTarget(
   replicas: readonly number[],
   { nodes, allowReplicationFactorChange }: AlterContext,
 ): readonly Voter[] | CommandResult {
-  const problem = assignmentProblem(
-    nodes.map(({ nodeId }) => nodeId),
-    replicas,
-    replicas.length,
-  )
+  const problem = assignmentProblem(nodes, replicas, replicas.length)
   if (problem !== undefined) return failed('INVALID_REPLICA_ASSIGNMENT', problem)
   const present = targetOf(group).length
   if (!allowReplicationFactorChange && replicas.length !== present) {
@@ -91,18 +99,4 @@ function chosenTarget(
     )
   }
   return votersOn(image, group, replicas)
-}
-
-/** A node that holds a replica keeps the directory that the group knows it by. The others must be registered. */
-export function votersOn(
-  { brokers }: Pick<MetadataImage, 'brokers'>,
-  group: GroupMembership,
-  nodeIds: readonly number[],
-): Voter[] {
-  const holders = holdersOf(group)
-  return nodeIds.map((id) => {
-    const { nodeId, directoryId } =
-      holders.find((voter) => voter.nodeId === id) ?? brokers.get(String(id))!
-    return { nodeId, directoryId }
-  })
 }

@@ -2,10 +2,11 @@
 
 import type { LogId } from '../../base/brand.ts'
 import { Level, LEVEL_FEATURE } from '../../base/format-level.ts'
+import type { Voter } from '../../base/voter.ts'
 import { type CommandResult, failed } from '../commands.ts'
 import { levelOf, METADATA_LOG_ID, type MetadataImage } from '../metadata-image.ts'
 import type { MetadataRecord } from '../metadata-records.ts'
-import { type GroupMembership, membershipOf, type PartitionKey } from './membership.ts'
+import { type GroupMembership, holdersOf, membershipOf, type PartitionKey } from './membership.ts'
 
 function keyOf(id: LogId): PartitionKey {
   const dash = id.lastIndexOf('-')
@@ -20,10 +21,35 @@ export function groupOf(image: MetadataImage, id: LogId): GroupMembership | unde
   return found === undefined ? undefined : membershipOf(found)
 }
 
-export function votersRecord(id: LogId, membership: GroupMembership): MetadataRecord {
-  if (id === METADATA_LOG_ID) return { type: 'metadataVoters', membership }
-  const { topicId, partition: index } = keyOf(id)
-  return { type: 'partitionVoters', topicId, partitions: [{ index, membership }] }
+/** One record per topic, since applying a record copies the topic's list of partitions. */
+export function votersRecords(groups: ReadonlyMap<LogId, GroupMembership>): MetadataRecord[] {
+  const ofPartitions = [...groups].flatMap(([id, membership]) =>
+    id === METADATA_LOG_ID ? [] : [{ ...keyOf(id), membership }],
+  )
+  const records = Array.from(
+    Map.groupBy(ofPartitions, ({ topicId }) => topicId),
+    ([topicId, changed]): MetadataRecord => ({
+      type: 'partitionVoters',
+      topicId,
+      partitions: changed.map(({ partition: index, membership }) => ({ index, membership })),
+    }),
+  )
+  const membership = groups.get(METADATA_LOG_ID)
+  return membership === undefined ? records : [{ type: 'metadataVoters', membership }, ...records]
+}
+
+/** A node that holds a replica keeps the directory that the group knows it by. The others must be registered. */
+export function votersOn(
+  { brokers }: Pick<MetadataImage, 'brokers'>,
+  group: GroupMembership,
+  nodeIds: readonly number[],
+): Voter[] {
+  const holders = holdersOf(group)
+  return nodeIds.map((id) => {
+    const { nodeId, directoryId } =
+      holders.find((voter) => voter.nodeId === id) ?? brokers.get(String(id))!
+    return { nodeId, directoryId }
+  })
 }
 
 export function levelRefusal(image: MetadataImage): CommandResult | undefined {

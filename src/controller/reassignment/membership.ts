@@ -85,14 +85,14 @@ export const nodeIdsOf = (voters: readonly Voter[]): NodeId[] => voters.map(({ n
 export function membershipOf(partition: PartitionImage): GroupMembership {
   if (partition.membership !== undefined) return partition.membership
   const { replicas, directories } = partition
-  const voters = replicas.map((nodeId, i) => ({ nodeId, directoryId: directories[i] ?? '' }))
-  return {
-    initial: voters,
-    voters,
-    epoch: undefined,
-    startOffset: asOffset(0),
-    reassignment: undefined,
-  }
+  return initialMembership(
+    replicas.map((nodeId, i) => ({ nodeId, directoryId: directories[i] ?? '' })),
+  )
+}
+
+export function initialMembership(voters: readonly Voter[]): GroupMembership {
+  const startOffset = asOffset(0)
+  return { initial: voters, voters, epoch: undefined, startOffset, reassignment: undefined }
 }
 
 /** Everyone who must keep a replica: the recorded voters and whoever the group may have made a voter since. */

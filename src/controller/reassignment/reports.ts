@@ -6,7 +6,7 @@ import { type CommandResult, DONE, failed } from '../commands.ts'
 import type { MetadataImage } from '../metadata-image.ts'
 import type { MetadataRecord } from '../metadata-records.ts'
 import type { ConfigurationReport } from './commands.ts'
-import { groupOf, levelRefusal, votersRecord } from './groups.ts'
+import { groupOf, levelRefusal, votersRecords } from './groups.ts'
 import type { GroupMembership } from './membership.ts'
 import { stepIdOf, withReport } from './transitions.ts'
 
@@ -26,5 +26,5 @@ export function decideReports(
     if (next !== group) changed.set(report.logId, next)
     return DONE
   })
-  return { changes: Array.from(changed, ([id, group]) => votersRecord(id, group)), response }
+  return { changes: votersRecords(changed), response }
 }

@@ -1,0 +1,189 @@
+// Drives reassignments on the controller: it sets the targets that membership changes call for, and the next step of each group. Every
+// pass plans from the metadata alone, so a new controller resumes wherever the old one stopped.
+
+import type { LogId, NodeId } from '../../base/brand.ts'
+import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
+import { eraOf } from '../../base/era.ts'
+import { Level } from '../../base/format-level.ts'
+import type { Env, Timer } from '../../env/env.ts'
+import type { ReplicatedLog } from '../../replicated/replicated-log.ts'
+import type { ReplicatedStateMachine } from '../../replicated/state-machine.ts'
+import {
+  levelOf,
+  logIdOf,
+  METADATA_LOG_ID,
+  type MetadataChange,
+  type MetadataImage,
+} from '../metadata-image.ts'
+import type { MetadataRecord } from '../metadata-records.ts'
+import { applyRecord, type MetadataState } from '../metadata-state.ts'
+import { placementNodes } from '../placement.ts'
+import { planTargets } from './evacuation.ts'
+import { votersOn, votersRecords } from './groups.ts'
+import { areSameVoters, type GroupMembership, membershipOf, targetOf } from './membership.ts'
+import {
+  chooseMetadataVoters,
+  hasMembershipChanged,
+  metadataMembership,
+} from './metadata-quorum.ts'
+import { type NodeHealth, planSteps } from './steps.ts'
+import { type Moment, stepIdOf, withNewTarget } from './transitions.ts'
+
+export interface ReassignmentDriverOptions {
+  readonly env: Pick<Env, 'clock' | 'timers' | 'host'>
+  readonly nodeId: NodeId
+  readonly log: Pick<ReplicatedLog, 'role' | 'voters'>
+  readonly machine: Pick<
+    ReplicatedStateMachine<MetadataState, MetadataRecord>,
+    'state' | 'serving' | 'submit'
+  >
+  readonly configs: () => BrokerConfigs
+  readonly health: Omit<NodeHealth, 'isGone'>
+}
+
+/** Nodes come and go without a change of the metadata. */
+const TICK_MS = 500
+/** Changes within this time share one pass. */
+const PASS_DELAY_MS = 5
+/** Longer than a restart takes, because a withdrawn step discards what it has copied. */
+export const NODE_GONE_MS = 30_000
+/** Bounds the size of a batch and the time that its decision takes. */
+const TARGETS_PER_PASS_MAX = 500
+
+export class ReassignmentDriver {
+  readonly #options: ReassignmentDriverOptions
+  /** By the monotonic clock, as far as this controller has seen it. */
+  readonly #downSinceMs = new Map<NodeId, number>()
+  #tick: Timer | undefined
+  #pass: Timer | undefined
+  #isSubmitting = false
+  #isPassDue = false
+  /** Targets are planned on a tick or a change of the members, not after every step: that may scan all partitions. */
+  #areTargetsDue = true
+  /** The image in which no target had to change while no node was leaving. */
+  #settled: MetadataImage | undefined
+  #closed = false
+
+  constructor(options: ReassignmentDriverOptions) {
+    this.#options = options
+  }
+
+  /** After each applied batch, and without a change when this node becomes the controller. */
+  wake(change?: MetadataChange): void {
+    if (change === undefined) this.#downSinceMs.clear()
+    this.#areTargetsDue ||= change?.brokersChanged ?? true
+    this.#schedule()
+  }
+
+  close(): void {
+    this.#closed = true
+    this.#tick?.cancel()
+    this.#pass?.cancel()
+  }
+
+  #schedule(): void {
+    const { env, machine, log } = this.#options
+    const image = machine.state
+    const isActive =
+      !this.#closed &&
+      machine.serving !== undefined &&
+      levelOf(image) >= Level.MEMBERSHIP &&
+      (image.reassignments.size > 0 || hasMembershipChanged(image, log.voters))
+    if (!isActive) return this.#downSinceMs.clear()
+    this.#tick ??= env.timers.after(TICK_MS, () => {
+      this.#tick = undefined
+      this.#areTargetsDue = true
+      this.#schedule()
+    })
+    this.#isPassDue = this.#isSubmitting
+    if (this.#isSubmitting) return
+    this.#pass ??= env.timers.after(PASS_DELAY_MS, () => {
+      this.#pass = undefined
+      this.#runPass().catch((error: unknown) =>
+        env.host.fatal('reassignments could not be planned', error),
+      )
+    })
+  }
+
+  async #runPass(): Promise<void> {
+    const { machine } = this.#options
+    if (machine.serving === undefined) return
+    const image = machine.state
+    const health = this.#health(image)
+    const withTargets = this.#areTargetsDue
+    this.#areTargetsDue = false
+    // An empty decision would still cost a read barrier.
+    const planned = this.#plan(image, health, withTargets)
+    if (planned.length === 0) return
+    this.#isSubmitting = true
+    // Whatever the outcome, the next change or tick plans again.
+    await machine.submit((tip) => ({
+      changes: tip.offset === image.offset ? planned : this.#plan(tip, health, withTargets),
+      response: undefined,
+    }))
+    this.#isSubmitting = false
+    if (this.#isPassDue) this.#schedule()
+  }
+
+  #plan(state: MetadataState, health: NodeHealth, withTargets: boolean): MetadataRecord[] {
+    const { env, log, configs } = this.#options
+    const moment = { stepId: stepIdOf(state, eraOf(log.role.epoch)), nowMs: env.clock.nowMs() }
+    const targets = withTargets ? this.#planTargets(state, health, moment) : new Map()
+    const steps = planSteps(votersRecords(targets).reduce(applyRecord, state), {
+      health,
+      stepsPerNodeMax: configs()['chronik.reassignment.partitions.per.node.max'],
+      stepId: moment.stepId,
+    })
+    return votersRecords(new Map([...targets, ...steps]))
+  }
+
+  #planTargets(
+    image: MetadataImage,
+    { isUp, isGone }: NodeHealth,
+    moment: Moment,
+  ): Map<LogId, GroupMembership> {
+    const { nodeId: controllerId, log, configs } = this.#options
+    const nodes = placementNodes(image, isUp)
+    const targets = new Map<LogId, GroupMembership>()
+    const quorum = hasMembershipChanged(image, log.voters)
+      ? metadataMembership(image, log.voters)
+      : undefined
+    if (quorum !== undefined && nodes.length > 0) {
+      const chosen = chooseMetadataVoters(quorum, { nodes, isGone, controllerId })
+      const voters = votersOn(image, quorum, chosen)
+      if (!areSameVoters(voters, targetOf(quorum))) {
+        targets.set(METADATA_LOG_ID, withNewTarget(quorum, voters, moment))
+      }
+    }
+    if (image === this.#settled) return targets
+    const moves = planTargets(image, { nodes, isGone, broker: configs() }, TARGETS_PER_PASS_MAX)
+    for (const { topic: name, partition, to } of moves) {
+      const topic = image.topics.get(name)!
+      const group = membershipOf(topic.partitions[partition]!)
+      targets.set(
+        logIdOf(topic, partition),
+        withNewTarget(group, votersOn(image, group, to), moment),
+      )
+    }
+    if (moves.length === 0 && image.reassignments.size === 0) this.#settled = image
+    this.#areTargetsDue ||= moves.length === TARGETS_PER_PASS_MAX || targets.has(METADATA_LOG_ID)
+    return targets
+  }
+
+  #health({ brokers }: MetadataImage): NodeHealth {
+    const { env, health } = this.#options
+    const nowMs = env.clock.monotonicMs()
+    const [up, reachable] = [new Set<NodeId>(), new Set<NodeId>()]
+    for (const { nodeId } of brokers.values()) {
+      if (health.isReachable(nodeId)) reachable.add(nodeId)
+      if (reachable.has(nodeId) && health.isUp(nodeId)) up.add(nodeId)
+      if (up.has(nodeId)) this.#downSinceMs.delete(nodeId)
+      else if (!this.#downSinceMs.has(nodeId)) this.#downSinceMs.set(nodeId, nowMs)
+    }
+    return {
+      isUp: (node) => up.has(node),
+      isReachable: (node) => reachable.has(node),
+      isGone: (node) => nowMs - (this.#downSinceMs.get(node) ?? nowMs) >= NODE_GONE_MS,
+    }
+  }
+}

@@ -1,0 +1,200 @@
+// Plans the targets that the controller sets without being asked: replicas leave the nodes that are leaving, and internal topics get more
+// replicas when the cluster has grown. Pure, so that a preview shows what the controller will do.
+
+import type { NodeId } from '../../base/brand.ts'
+import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
+import { internalTopicsIn } from '../internal-topics.ts'
+import type { MetadataImage, PartitionImage, TopicImage } from '../metadata-image.ts'
+import {
+  machineCount,
+  machineOf,
+  type PlacementNode,
+  placementNodes,
+  rackOf,
+} from '../placement.ts'
+import {
+  fittedReplicationFactor,
+  followsClusterSize,
+  replicationFactorMin,
+} from './internal-replication.ts'
+import { holdersOf, membershipOf, nodeIdsOf, targetOf } from './membership.ts'
+import { hasMajority } from './steps.ts'
+
+export interface PlannedMove {
+  readonly topic: string
+  readonly partition: number
+  /** The present target. */
+  readonly from: readonly NodeId[]
+  readonly to: readonly NodeId[]
+}
+
+export interface EvacuationRefusal {
+  readonly topic: string
+  readonly partition: number
+  readonly kind: 'too-few-nodes' | 'no-majority'
+  /** Follows the partition's name. */
+  readonly reason: string
+}
+
+export interface EvacuationPlan {
+  readonly moves: readonly PlannedMove[]
+  readonly refusals: readonly EvacuationRefusal[]
+}
+
+export interface TargetContext {
+  /** The nodes that may hold replicas: registered and not leaving. */
+  readonly nodes: readonly PlacementNode[]
+  readonly broker: BrokerConfigs
+  /** Down for so long that another node takes its place in a target that it has not reached. */
+  readonly isGone: (node: NodeId) => boolean
+}
+
+/** What would move if the node were marked as leaving, and which partitions could not. */
+export function planEvacuation(
+  image: MetadataImage,
+  nodeId: NodeId,
+  isUp: (node: NodeId) => boolean,
+  broker: BrokerConfigs,
+): EvacuationPlan {
+  const nodes = placementNodes(image, isUp).filter((node) => node.nodeId !== nodeId)
+  const planner = new TargetPlanner(image, { nodes, broker, isGone: () => false })
+  const moves: PlannedMove[] = []
+  const refusals: EvacuationRefusal[] = []
+  for (const topic of image.topics.values()) {
+    for (const partition of topic.partitions) {
+      if (!partition.replicas.includes(nodeId)) continue
+      const key = { topic: topic.name, partition: partition.index }
+      const group = membershipOf(partition)
+      const from = nodeIdsOf(targetOf(group))
+      const to = planner.targetFor(topic, partition)
+      if (to === undefined) {
+        const reason = `has ${from.length} replicas, and the remaining nodes can hold only ${machineCount(nodes)}`
+        refusals.push({ ...key, kind: 'too-few-nodes', reason })
+      } else if (!hasMajority(group.voters, isUp)) {
+        const down = nodeIdsOf(group.voters).filter((voter) => !isUp(voter))
+        const reason = `has no majority while node ${down.join(' and node ')} ${down.length === 1 ? 'is' : 'are'} down`
+        refusals.push({ ...key, kind: 'no-majority', reason })
+      } else {
+        // A partition that is moving away already is listed with its voters.
+        moves.push({ ...key, from: from.includes(nodeId) ? from : nodeIdsOf(group.voters), to })
+      }
+    }
+  }
+  return { moves, refusals }
+}
+
+/** The partitions whose target has to change, at most `limit`. Scans all partitions only if a node is leaving or has left. */
+export function planTargets(
+  image: MetadataImage,
+  context: TargetContext,
+  limit: number,
+): PlannedMove[] {
+  const planner = new TargetPlanner(image, context)
+  const isShrinking = context.nodes.length < image.brokers.size || image.removedMembers.size > 0
+  const moves: PlannedMove[] = []
+  for (const topic of isShrinking ? image.topics.values() : internalTopicsIn(image)) {
+    for (const partition of topic.partitions) {
+      if (!topic.isInternal && partition.replicas.every((id) => planner.isStaying(id))) continue
+      const from = nodeIdsOf(targetOf(membershipOf(partition)))
+      const to = planner.targetFor(topic, partition)
+      if (to === undefined || to.join() === from.join()) continue
+      if (moves.push({ topic: topic.name, partition: partition.index, from, to }) >= limit)
+        return moves
+    }
+  }
+  return moves
+}
+
+/** Counts the replicas that it hands out, so that successive partitions spread over the nodes. */
+class TargetPlanner {
+  readonly #image: MetadataImage
+  readonly #context: TargetContext
+  readonly #nodes: ReadonlyMap<NodeId, PlacementNode>
+  readonly #machines: number
+  #loads: Map<NodeId, number> | undefined
+
+  constructor(image: MetadataImage, context: TargetContext) {
+    this.#image = image
+    this.#context = context
+    this.#nodes = new Map(context.nodes.map((node) => [node.nodeId, node]))
+    this.#machines = machineCount(context.nodes)
+  }
+
+  isStaying(nodeId: NodeId): boolean {
+    return this.#nodes.has(nodeId)
+  }
+
+  /** The present target if that can stay; undefined: there are too few nodes. */
+  targetFor(topic: TopicImage, partition: PartitionImage): NodeId[] | undefined {
+    const group = membershipOf(partition)
+    const voters = nodeIdsOf(group.voters)
+    const target = nodeIdsOf(targetOf(group))
+    const sizeMin = replicationFactorMin(this.#image, topic, this.#context)
+    // Only a reassignment that the cluster itself needs gives up on a node; one that a user chose waits for it.
+    const isNeeded = voters.length < sizeMin || !voters.every((id) => this.isStaying(id))
+    const stays = (id: NodeId): boolean =>
+      this.isStaying(id) && !(isNeeded && !voters.includes(id) && this.#context.isGone(id))
+    if (target.length >= sizeMin && target.every(stays)) return target
+    const size = followsClusterSize(topic, this.#context.broker)
+      ? Math.max(sizeMin, fittedReplicationFactor(target.length, this.#machines))
+      : target.length
+    const kept = this.#trimmed(target.filter(stays), size)
+    const added: NodeId[] = []
+    const holders = nodeIdsOf(holdersOf(group))
+    while (kept.length + added.length < size) {
+      const next = this.#best([...kept, ...added], { target, holders })
+      if (next === undefined) return undefined
+      added.push(next)
+    }
+    for (const id of added) this.#loads?.set(id, this.#loadOf(id) + (target.includes(id) ? 0 : 1))
+    // A replacement takes the position of the node that it replaces, so preferred leaders stay spread.
+    const replaced = target.flatMap((id) => (kept.includes(id) ? id : (added.shift() ?? [])))
+    const all = [...replaced, ...added]
+    const first = size > target.length ? partition.index % size : 0
+    return [...all.slice(first), ...all.slice(0, first)]
+  }
+
+  /** Drops the nodes that are down first, then the last ones. */
+  #trimmed(nodes: readonly NodeId[], size: number): readonly NodeId[] {
+    const isDown = (id: NodeId): number => Number(!this.#nodes.get(id)!.up)
+    return nodes.toSorted((a, b) => isDown(a) - isDown(b)).slice(0, size)
+  }
+
+  #best(
+    chosen: readonly NodeId[],
+    {
+      target,
+      holders,
+    }: { readonly target: readonly NodeId[]; readonly holders: readonly NodeId[] },
+  ): NodeId | undefined {
+    const others = chosen.map((id) => this.#nodes.get(id)!)
+    const costs = (node: PlacementNode): number[] => [
+      Number(!node.up),
+      Number(!target.includes(node.nodeId)),
+      others.filter((other) => rackOf(other) === rackOf(node)).length,
+      Number(!holders.includes(node.nodeId)),
+      this.#loadOf(node.nodeId),
+    ]
+    const ranked = this.#context.nodes
+      .filter((node) => others.every((other) => machineOf(other) !== machineOf(node)))
+      .map((node) => ({ nodeId: node.nodeId, costs: costs(node) }))
+      .toSorted((a, b) => a.costs.map((cost, i) => cost - b.costs[i]!).find(Boolean) ?? 0)
+    return ranked[0]?.nodeId
+  }
+
+  #loadOf(nodeId: NodeId): number {
+    this.#loads ??= replicasByNode(this.#image)
+    return this.#loads.get(nodeId) ?? 0
+  }
+}
+
+function replicasByNode(image: MetadataImage): Map<NodeId, number> {
+  const counts = new Map<NodeId, number>()
+  for (const { partitions } of image.topics.values()) {
+    for (const { membership, replicas } of partitions) {
+      const target = membership === undefined ? replicas : nodeIdsOf(targetOf(membership))
+      for (const nodeId of target) counts.set(nodeId, (counts.get(nodeId) ?? 0) + 1)
+    }
+  }
+  return counts
+}

@@ -1,0 +1,64 @@
+// Chooses the voters of the metadata log: one, three or five, never two on one machine, in different racks where possible.
+
+import type { NodeId } from '../../base/brand.ts'
+import type { MetadataImage } from '../metadata-image.ts'
+import { machineOf, oddQuorumSize, machineCount, type PlacementNode, rackOf } from '../placement.ts'
+import { type GroupMembership, initialMembership, nodeIdsOf, targetOf } from './membership.ts'
+
+/** Whether nodes have joined or are leaving, or ever have. Until then the founders vote, however many they are. */
+export function hasMembershipChanged(image: MetadataImage, founders: readonly NodeId[]): boolean {
+  if (image.metadataGroup !== undefined) return true
+  return [...image.members.values()].some(
+    ({ nodeId, leaving }) => leaving || !founders.includes(nodeId),
+  )
+}
+
+/** Undefined while the metadata does not know the directory of every founder. */
+export function metadataMembership(
+  image: MetadataImage,
+  founders: readonly NodeId[],
+): GroupMembership | undefined {
+  if (image.metadataGroup !== undefined) return image.metadataGroup
+  const members = founders.flatMap((nodeId) => image.members.get(nodeId) ?? [])
+  if (members.length < founders.length) return undefined
+  return initialMembership(members.map(({ nodeId, directoryId }) => ({ nodeId, directoryId })))
+}
+
+export interface QuorumContext {
+  /** The nodes that may vote: registered and not leaving. */
+  readonly nodes: readonly PlacementNode[]
+  readonly isGone: (node: NodeId) => boolean
+  /** Stays a voter where there is a choice, which saves an election. */
+  readonly controllerId: NodeId
+}
+
+/** Returns the present target as long as nothing better exists, so the quorum does not oscillate. Empty: no node may vote. */
+export function chooseMetadataVoters(group: GroupMembership, context: QuorumContext): NodeId[] {
+  const { nodes, isGone, controllerId } = context
+  const voters = nodeIdsOf(group.voters)
+  const target = nodeIdsOf(targetOf(group))
+  const rank = ({ nodeId, up }: PlacementNode): number =>
+    (target.includes(nodeId) ? 0 : 4) + (up ? 0 : 2) + (nodeId === controllerId ? 0 : 1)
+  const present = nodes
+    .filter(({ nodeId }) => voters.includes(nodeId) || (target.includes(nodeId) && !isGone(nodeId)))
+    .toSorted((a, b) => rank(a) - rank(b))
+  const spare = nodes.filter(({ up }) => up)
+  const chosen: PlacementNode[] = []
+  const take = (from: readonly PlacementNode[], size: number, racks: 'new' | 'any'): void => {
+    for (const node of from) {
+      const clashes = (other: PlacementNode): boolean =>
+        machineOf(other) === machineOf(node) || (racks === 'new' && rackOf(other) === rackOf(node))
+      if (chosen.length < size && !chosen.some(clashes)) chosen.push(node)
+    }
+  }
+  // The quorum grows only with nodes that are up. It waits for one that is down rather than shrink.
+  const sizeMax = oddQuorumSize(machineCount(nodes))
+  const sizeMin = Math.min(sizeMax, oddQuorumSize(voters.length))
+  const size = Math.max(sizeMin, oddQuorumSize(machineCount([...present, ...spare])))
+  take(present, size, 'new')
+  take(spare, size, 'new')
+  take(present, size, 'any')
+  take(spare, size, 'any')
+  take(nodes, size, 'any')
+  return chosen.map(({ nodeId }) => nodeId)
+}

@@ -1,0 +1,138 @@
+// Plans the next step of each reassignment: which replica is swapped, and which partitions have their turn.
+
+import type { LogId, NodeId } from '../../base/brand.ts'
+import type { Voter } from '../../base/voter.ts'
+import { METADATA_LOG_ID, type MetadataImage } from '../metadata-image.ts'
+import { type GroupMembership, movingPartitions, nodeIdsOf, without } from './membership.ts'
+import { withStep } from './transitions.ts'
+
+/** How the controller sees the nodes at this moment. */
+export interface NodeHealth {
+  /** Connected and not suspect: it can take a new replica. */
+  isUp(node: NodeId): boolean
+  /** Connected: its replicas count towards a majority. */
+  isReachable(node: NodeId): boolean
+  /** Not up for so long that a step which adds it is given up. */
+  isGone(node: NodeId): boolean
+}
+
+export interface StepContext {
+  readonly health: NodeHealth
+  /** How many steps may add or remove a replica of one node at a time. */
+  readonly stepsPerNodeMax: number
+  readonly stepId: number
+}
+
+type Topology = Pick<MetadataImage, 'members' | 'brokers'>
+
+export const hasMajority = (voters: readonly Voter[], isUp: (node: NodeId) => boolean): boolean =>
+  2 * voters.filter(({ nodeId }) => isUp(nodeId)).length > voters.length
+
+/** The groups whose step is to be set or withdrawn, as they are afterwards. */
+export function planSteps(
+  image: MetadataImage,
+  { health, stepsPerNodeMax, stepId }: StepContext,
+): Map<LogId, GroupMembership> {
+  const planned = new Map<LogId, GroupMembership>()
+  const busy = new Map<NodeId, number>()
+  const occupy = (nodes: readonly NodeId[]): void => {
+    for (const node of nodes) busy.set(node, (busy.get(node) ?? 0) + 1)
+  }
+  const isFree = (node: NodeId): boolean => (busy.get(node) ?? 0) < stepsPerNodeMax
+  // Groups that have lost a replica go first.
+  const urgent: Moving[] = []
+  const waiting: Moving[] = []
+  for (const moving of movingGroups(image)) {
+    const { voters, reassignment } = moving.membership
+    const step = reassignment!.step
+    if (step === undefined) {
+      const isWhole = voters.every(({ nodeId }) => health.isReachable(nodeId))
+      ;(isWhole ? waiting : urgent).push(moving)
+    } else if (nodeIdsOf(without(step.voters, voters)).some(health.isGone)) {
+      planned.set(moving.id, withStep(moving.membership, voters, stepId))
+    } else if (hasMajority(voters, health.isReachable)) {
+      // A group without a majority makes no progress, and must not hold up the others.
+      occupy(changedNodes(voters, step.voters))
+    }
+  }
+  for (const { id, membership } of [...urgent, ...waiting]) {
+    const { voters, reassignment } = membership
+    const { target } = reassignment!
+    const needsTurn = id !== METADATA_LOG_ID
+    const canChange = needsTurn ? isFree : (): boolean => true
+    const next = nextVoters({ voters, target, image, health, canChange })
+    if (next === undefined) continue
+    occupy(changedNodes(voters, next))
+    planned.set(id, withStep(membership, next, stepId))
+  }
+  return planned
+}
+
+interface Moving {
+  readonly id: LogId
+  readonly membership: GroupMembership
+}
+
+function* movingGroups(image: MetadataImage): Iterable<Moving> {
+  const { metadataGroup: membership } = image
+  if (membership?.reassignment !== undefined) yield { id: METADATA_LOG_ID, membership }
+  yield* movingPartitions(image)
+}
+
+const changedNodes = (before: readonly Voter[], after: readonly Voter[]): NodeId[] =>
+  nodeIdsOf([...without(before, after), ...without(after, before)])
+
+interface StepChoice {
+  readonly voters: readonly Voter[]
+  readonly target: readonly Voter[]
+  readonly image: Topology
+  readonly health: NodeHealth
+  /** Whether the node has capacity for one more step. */
+  readonly canChange: (node: NodeId) => boolean
+}
+
+/**
+ * The voters after the next step; undefined: the group has to wait. One replica is swapped, added or removed, so that the old and the new
+ * set both survive the death of any one node. One voter and three are a single step apart, since two can't heal a suspect replica.
+ */
+export function nextVoters(choice: StepChoice): readonly Voter[] | undefined {
+  const { voters, health, canChange } = choice
+  const next = proposedVoters(choice)
+  if (next === undefined || !changedNodes(voters, next).every(canChange)) return undefined
+  const canCommit = hasMajority(voters, health.isReachable) && hasMajority(next, health.isReachable)
+  return canCommit ? next : undefined
+}
+
+function proposedVoters(choice: StepChoice): readonly Voter[] | undefined {
+  const { voters, target, image, health, canChange } = choice
+  const adding = without(target, voters)
+  const removing = without(voters, target)
+  const down = removing.find(({ nodeId }) => !health.isReachable(nodeId))
+  if (adding.length === 0) {
+    if (target.length === 1 && voters.length <= 3) return target
+    return without(voters, [down ?? removing.at(-1)!])
+  }
+  const ready = adding.filter(({ nodeId }) => health.isUp(nodeId) && canChange(nodeId))
+  const neighbourOf = (added: Voter): Voter | undefined =>
+    removing.find((voter) => shareMachine(image, voter, added))
+  const apart = ready.filter((added) => neighbourOf(added) === undefined)
+  if (voters.length === 1 && target.length >= 3) {
+    return apart.length < 2 ? undefined : [...voters, ...apart.slice(0, 2)]
+  }
+  const added = apart[0] ?? ready[0]
+  if (added === undefined) return undefined
+  const rackOf = ({ nodeId }: Voter): string | null | undefined =>
+    image.brokers.get(String(nodeId))?.rack
+  // The preferred leader is first among the voters, and goes last.
+  const removed =
+    neighbourOf(added) ??
+    down ??
+    removing.findLast((voter) => rackOf(voter) === rackOf(added)) ??
+    removing.at(-1)
+  return [...voters.filter((voter) => voter !== removed), added]
+}
+
+function shareMachine({ members }: Topology, a: Voter, b: Voter): boolean {
+  const machine = members.get(a.nodeId)?.machine ?? null
+  return machine !== null && machine === members.get(b.nodeId)?.machine
+}
