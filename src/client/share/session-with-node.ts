@@ -81,6 +81,7 @@ export class SessionWithNode {
     type: AcknowledgeType,
   ): Promise<AcknowledgeOutcome> {
     if (this.#hasEnded) return Promise.resolve(ENDED)
+    assert(this.#epoch !== ShareSessionEpoch.OPEN, 'an acknowledgement before the first fetch')
     const id = idOf(partition.topicId, partition.partition)
     const pending = this.#pending.get(id) ?? new PendingAcknowledgements(partition)
     this.#pending.set(id, pending)
@@ -88,7 +89,7 @@ export class SessionWithNode {
       this.#isFlushScheduled = true
       this.#cluster.env.timers.soon(() => {
         this.#isFlushScheduled = false
-        // The outcomes of the acknowledgements report a failure.
+        // Only `#send` can fail, and it reports the failure in the outcome of each acknowledgement.
         this.#inTurn(() => this.#flush()).catch(() => undefined)
       })
     }
@@ -142,7 +143,6 @@ export class SessionWithNode {
 
   async #flush(): Promise<void> {
     if (this.#pending.size === 0) return
-    assert(this.#epoch !== ShareSessionEpoch.OPEN, 'an acknowledgement before the first fetch')
     const pending = this.#takePending()
     await this.#send(pending, (connection) => this.#acknowledge(connection, pending, this.#epoch))
   }
