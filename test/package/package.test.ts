@@ -61,20 +61,15 @@ before(
   { timeout: 120_000 },
 )
 
-/** The runtime dependencies where they are installed here, so that none is fetched. */
+/** The runtime dependencies and theirs, where they are installed here, so that none is fetched. */
 function dependencies(): string[] {
-  const modules = join(root, 'node_modules')
-  const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
-    dependencies: Record<string, string>
+  const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as {
+    packages: Record<string, { dev?: boolean }>
   }
-  return Object.keys(manifest.dependencies).flatMap((name) => {
-    const own = join(modules, name)
-    const { optionalDependencies = {} } = JSON.parse(
-      readFileSync(join(own, 'package.json'), 'utf8'),
-    ) as { optionalDependencies?: Record<string, string> }
-    const platform = Object.keys(optionalDependencies).map((optional) => join(modules, optional))
-    return [own, ...platform.filter((path) => statSync(path, { throwIfNoEntry: false }))]
-  })
+  return Object.entries(packages)
+    .filter(([path, { dev }]) => path !== '' && dev !== true)
+    .map(([path]) => join(root, path))
+    .filter((path) => statSync(path, { throwIfNoEntry: false }))
 }
 
 function sizeOf(path: string): number {
