@@ -21,7 +21,21 @@ const task = (name: string, args = ''): Command => [
 
 const chaos = (args: string): Command => ['bin/chronik', 'chaos', ...args.split(' ')]
 
+const OPEN_FIXTURES: Command = ['node', '--test', 'verify/released/open-fixtures.ts']
+
 export const PARTS: readonly Part[] = [
+  {
+    name: 'released',
+    what: 'the data directories, buckets and backups of released builds open whole',
+    full: [OPEN_FIXTURES],
+    sample: [OPEN_FIXTURES],
+  },
+  {
+    name: 'exhaustive',
+    what: 'every case of the tests that `npm test` only samples',
+    full: [['env', 'EXHAUSTIVE_TESTS=1', ...task('test', 'accepted-loss key-store protocol/fuzz')]],
+    sample: [],
+  },
   {
     name: 'simulation',
     what: 'whole clusters under simulated faults, also beside the released builds; the planted bugs',

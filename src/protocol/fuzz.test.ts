@@ -143,10 +143,11 @@ test('every proper prefix of a message is refused, and so is a byte after it', (
 })
 
 test('an announced length is refused before memory is taken for it', () => {
+  const stride = process.env['EXHAUSTIVE_TESTS'] === undefined ? 5 : 1
   const before = process.memoryUsage()
   for (const message of MESSAGES) {
     for (const { version, bytes } of readFixtures(message, readText)) {
-      for (let at = 0; at < bytes.length; at++) {
+      for (let at = version % stride; at < bytes.length; at += stride) {
         for (const hex of ['0fffffff', 'ffffffff07']) {
           attempt(() => message.decode(overwrite(Buffer.from(bytes), at, hex), version))
         }

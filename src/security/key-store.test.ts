@@ -89,7 +89,8 @@ test('what can not be used says what to do', () => {
 
 test('damaged stores are refused, wherever the damage is', () => {
   const whole = bytesOf('keytool-key.p12')
-  for (let at = 0; at < whole.length; at += 7) {
+  const stride = process.env['EXHAUSTIVE_TESTS'] === undefined ? 61 : 7
+  for (let at = 0; at < whole.length; at += stride) {
     const bytes = Uint8Array.from(whole)
     bytes[at]! ^= 0x41
     for (const damaged of [bytes, whole.subarray(0, at)]) {

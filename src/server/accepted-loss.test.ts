@@ -60,7 +60,8 @@ test('one of two disks is lost: nobody can vouch, and the other goes on with wha
 })
 
 test('accepted twice at once, and with nodes that lose their power meanwhile: nothing of the whole replica goes', async () => {
-  for (let seed = 1; seed <= 12; seed++) {
+  const seeds = process.env['EXHAUSTIVE_TESTS'] === undefined ? 2 : 12
+  for (let seed = 1; seed <= seeds; seed++) {
     const cluster = await SimCluster.start({ seed })
     const { chance } = cluster.simulation
     await cluster.create('t', { assignments: ALL })
