@@ -17,6 +17,14 @@ export interface EpochStart {
   readonly voters?: VoterSet
 }
 
+/** Exactly the fields of an epoch start, with `voters` only if there are any. */
+export function epochStartOf(
+  fields: Omit<EpochStart, 'voters'> & { readonly voters?: VoterSet | undefined },
+): EpochStart {
+  const { epoch, start, voters } = fields
+  return voters === undefined ? { epoch, start } : { epoch, start, voters }
+}
+
 export const NO_EPOCH = asLeaderEpoch(-1)
 
 export class EpochTable {

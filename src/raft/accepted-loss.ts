@@ -5,7 +5,7 @@
 import type { LeaderEpoch, NodeId, Offset } from '../base/brand.ts'
 import { nextEra } from '../base/era.ts'
 import { comparePositions, type Position } from '../base/position.ts'
-import { majorityOf } from '../base/voter-set.ts'
+import { majorityOf, type VoterSet } from '../base/voter-set.ts'
 import type { RaftEvent } from './events.ts'
 import type { BatchRef } from './messages.ts'
 import type { Raft } from './raft.ts'
@@ -64,12 +64,19 @@ const isTorso = ({ end, floor }: Core, { tombstonesRemovedBelow }: StoredShape):
 export function eventsOfLoss(
   core: Core,
   stored: StoredShape,
-  { term, nowMs }: { readonly term: LeaderEpoch; readonly nowMs: number },
+  {
+    term,
+    voters,
+    nowMs,
+  }: { readonly term: LeaderEpoch; readonly voters?: VoterSet | undefined; readonly nowMs: number },
 ): readonly RaftEvent<BatchRef>[] {
   if (core.leader !== undefined || core.term >= term) return []
   // A torso it could still become.
   if (comparePositions(stored.durable, core.end) < 0) return []
-  if (!isTorso(core, stored)) return core.suspect ? [{ kind: 'accept-loss', term, nowMs }] : []
+  if (!isTorso(core, stored)) {
+    if (voters !== undefined) return [{ kind: 'accept-loss', term, voters, nowMs }]
+    return core.suspect ? [{ kind: 'accept-loss', term, nowMs }] : []
+  }
   const message = { kind: 'higher-term', term } as const
   return [{ kind: 'message', from: core.self, message, nowMs }, { kind: 'distrust' }]
 }

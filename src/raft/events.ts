@@ -58,8 +58,16 @@ export type RaftEvent<B extends BatchRef> =
   /**
    * To a suspect without a leader: an operator accepts that what it forgot is lost (law R5, decision 0023). `term`: above all in which
    * it may have voted.
+   *
+   * `voters`, for at most one replica of the group, suspect or not: the configuration that the surviving logs have lost. The replica
+   * begins the epoch `term` with it, like a leader of that term that crashed at once.
    */
-  | { readonly kind: 'accept-loss'; readonly term: LeaderEpoch; readonly nowMs: number }
+  | {
+      readonly kind: 'accept-loss'
+      readonly term: LeaderEpoch
+      readonly voters?: VoterSet
+      readonly nowMs: number
+    }
   /** The replicas outside the configuration that are sent committed entries whenever this one leads. Voters in the list are ignored. */
   | { readonly kind: 'learners'; readonly nodes: readonly NodeId[] }
   /** Begin a change of voters (law R7). It is ignored unless `canChangeVoters`, and may be called off; the driver then repeats it. */

@@ -220,7 +220,7 @@ export class Raft<B extends BatchRef = BatchRef> {
         this.#roles.distrust()
         break
       case 'accept-loss':
-        this.#roles.acceptLoss(event.term, event.nowMs)
+        this.#roles.acceptLoss(event)
         break
       case 'learners':
         this.#roles.setLearners(event.nodes)

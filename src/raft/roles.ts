@@ -13,6 +13,7 @@ import type { LeaderEpoch, NodeId } from '../base/brand.ts'
 import { NO_EPOCH } from '../base/epoch-table.ts'
 import type { VoterSet } from '../base/voter-set.ts'
 import { Elections } from './elections.ts'
+import type { RaftEvent } from './events.ts'
 import { Follower } from './follower.ts'
 import { RaftLeader } from './leader.ts'
 import type {
@@ -293,8 +294,9 @@ export class Roles<B extends BatchRef> {
   }
 
   /** Law R5. What it forgot to have promised was in lower terms; what it is now counts once it is durable, as every vote does. */
-  acceptLoss(term: LeaderEpoch, nowMs: number): void {
-    assert(this.#suspect && this.#leader === undefined, 'loss accepted where there is none')
+  acceptLoss({ term, voters, nowMs }: Extract<RaftEvent<B>, { kind: 'accept-loss' }>): void {
+    const hasLoss = this.#suspect || voters !== undefined
+    assert(hasLoss && this.#leader === undefined, 'loss accepted where there is none')
     this.#becomeFollower(term, undefined, nowMs)
     const { hardState } = this.#replica
     assert(
@@ -302,7 +304,9 @@ export class Roles<B extends BatchRef> {
       () => `loss accepted in term ${term}, in which it may have voted`,
     )
     // The floor goes too: the position that it names may be among what is lost.
-    this.#replica.saveHardState({ term, votedFor: undefined, suspect: false })
+    const votedFor = voters === undefined ? undefined : this.#replica.self
+    this.#replica.saveHardState({ term, votedFor, suspect: false })
+    if (voters !== undefined) this.#replica.log.startEpoch(term, voters)
   }
 
   #setRole(role: RaftRole): void {

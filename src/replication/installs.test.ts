@@ -157,7 +157,7 @@ test('a replica that lost its snapshot does not campaign until it has that of it
   assert.deepEqual(group.takeTrace(), ['heal'])
   group.tick()
   assert.deepEqual(group.takeSent(), [])
-  receive(group, 'abcd', {})
+  receive(group, 'abcd', { keep: at(2, 40) })
   group.log.adopted!(true)
   await turn()
   assert.ok(!group.group.needsSnapshot)

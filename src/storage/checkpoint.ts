@@ -15,22 +15,21 @@ import type { Generation } from './journal-frame.ts'
 import {
   decodeConfig,
   readDescriptor,
-  decodeEpochs,
-  decodeHardState,
   encodeConfig,
   writeDescriptor,
-  encodeEpochs,
-  encodeHardState,
   NO_DESCRIPTOR,
 } from './journal-record.ts'
 import { LogState, type Piece } from './log-state.ts'
 import { NodeState } from './node-state.ts'
+import { decodeEpochs, decodeHardState, encodeEpochs, encodeHardState } from './raft-fields.ts'
 
 export const CHECKPOINT_FILE = 'checkpoint'
 /** 2: descriptors, `suspect`, the highest removed tombstone, revisions of segments. */
 const PLAIN_VERSION = 2
 /** 3: what was released, since level 6 of formats. Written only where nothing else says where a log begins on this disk. */
-const VERSION = 3
+const RELEASED_VERSION = 3
+/** 4: voters of epoch starts, floors and tombstones, since feature level 12. Written only where there is one of them. */
+const VERSION = 4
 const MAGIC = 0x43484350
 const HEAD_BYTES = 16
 
@@ -51,11 +50,20 @@ export interface Checkpoint {
   readonly state: NodeState
 }
 
+/** The lowest version that can hold the state. */
+function versionOf({ logs, tombstones }: NodeState): number {
+  let version = tombstones.size > 0 ? VERSION : PLAIN_VERSION
+  for (const log of logs.values()) {
+    if (log.voters !== undefined || log.hardState.floor !== undefined) return VERSION
+    if (log.beginsInside) version = Math.max(version, RELEASED_VERSION)
+  }
+  return version
+}
+
 export function encodeCheckpoint(checkpoint: Checkpoint): Uint8Array {
   const body = new ByteWriter(4096)
   const { cursor, state } = checkpoint
-  const plain = [...state.logs.values()].every((log) => !log.beginsInside)
-  const version = plain ? PLAIN_VERSION : VERSION
+  const version = versionOf(state)
   body.u32(cursor.generation.number)
   body.u32(cursor.generation.salt)
   body.i64(cursor.nextLsn)
@@ -65,6 +73,11 @@ export function encodeCheckpoint(checkpoint: Checkpoint): Uint8Array {
   body.i64(state.nextIncarnation)
   body.u32(state.logs.size)
   for (const log of state.logs.values()) encodeLog(body, log, version)
+  if (version >= 4) body.u32(state.tombstones.size)
+  for (const [id, tombstone] of state.tombstones) {
+    body.string(id)
+    encodeHardState(body, tombstone)
+  }
   const out = new ByteWriter(HEAD_BYTES + body.length)
   out.u32(MAGIC)
   out.u16(version)
@@ -104,6 +117,9 @@ export function decodeCheckpoint(bytes: Uint8Array): Checkpoint {
     const log = decodeLog(body, version)
     state.logs.set(log.incarnation, log)
   }
+  for (let n = version >= 4 ? body.u32() : 0; n > 0; n--) {
+    state.tombstones.set(asLogId(body.string()), decodeHardState(body, true))
+  }
   return { cursor, state }
 }
 
@@ -118,7 +134,7 @@ function encodeLog(out: ByteWriter, log: LogState, version: number): void {
   out.i64(log.endOffset)
   out.i64(log.tombstonesRemovedBelow)
   if (version >= 3) out.i64(log.released)
-  encodeEpochs(out, log.epochs.entries)
+  encodeEpochs(out, log.epochs.entries, version >= 4)
   out.u32(log.segments.length)
   for (const segment of log.segments) {
     out.i64(segment.baseOffset)
@@ -160,7 +176,7 @@ function decodeLog(input: ByteReader, version: number): LogState {
   log.endOffset = asOffset(input.i64())
   if (!old) log.tombstonesRemovedBelow = asOffset(input.i64())
   if (version >= 3) log.released = asOffset(input.i64())
-  log.epochs = new EpochTable(decodeEpochs(input))
+  log.epochs = new EpochTable(decodeEpochs(input, version >= 4))
   for (let n = input.u32(); n > 0; n--) {
     log.segments.push({
       baseOffset: asOffset(input.i64()),

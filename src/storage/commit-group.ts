@@ -29,7 +29,7 @@ export class CommitGroup {
   /** State is applied as the record is put into the frame. */
   add(log: Log, record: JournalRecord, blob?: Blob): void {
     this.frame.add(record, blob)
-    if (record.type === 'create') this.#state.logs.set(log.incarnation, log.state)
+    if (record.type === 'create') this.#state.add(log.state)
     else this.#state.apply(record, blob?.piece)
     this.touch(log)
   }

@@ -3,7 +3,8 @@
 // Order (laws R3, R4): per log, changes are journaled in the order in which they were accepted, hard state aside, which
 // may go ahead. State is applied when a record is put into a frame; the frame's sync makes it durable. A log's large
 // appends are written to its segment first; their extents, and whatever the log accepted after them, go into a later
-// frame. A truncation takes everything that the log accepted after it into the same frame (law R1).
+// frame. A truncation takes everything that the log accepted after it into the same frame (law R1). A floor is
+// journaled no later than the install that needs it, and a tombstone together with its drop and with the next creation (law R7).
 
 import { asOffset } from '../base/brand.ts'
 import { crc32c } from '../base/crc32c.ts'
@@ -163,17 +164,13 @@ export class Committer {
       case 'create':
         group.add(log, log.state.createRecord)
         log.created = true
+        if (op.hasTombstone) this.#addHardState(group, log)
         return
       case 'append':
         this.#takeAppend(group, log, op)
         return
       case 'epoch-start':
-        group.add(log, {
-          type: 'epoch-start',
-          incarnation,
-          epoch: op.epoch,
-          start: op.start,
-        })
+        group.add(log, { type: 'epoch-start', incarnation, ...op.entry })
         break
       case 'truncate':
         this.#takeTruncate(group, log, op)
@@ -192,6 +189,9 @@ export class Committer {
         this.#filesFollow(group, log)
         break
       case 'drop':
+        if (op.tombstone !== undefined) {
+          group.add(log, { type: 'tombstone', incarnation, hardState: op.tombstone })
+        }
         group.add(log, { type: 'drop', incarnation })
         this.#filesFollow(group, log)
         log.dropJournaled = true
@@ -238,6 +238,7 @@ export class Committer {
   }
 
   #takeInstall(group: CommitGroup, log: Log, op: InstallOp): void {
+    if (log.pendingHardState?.floor !== undefined) this.#addHardState(group, log)
     for (const segment of log.state.segments) log.cleanup.remove.add(segment.baseOffset)
     log.cleanup.cut = undefined
     this.#filesFollow(group, log)
@@ -329,9 +330,13 @@ export class Committer {
   }
 
   #takeHardState(group: CommitGroup, log: Log): void {
+    if (log.pendingHardState === undefined || !log.created) return
+    if (this.#hasPlace(group, log, [RECORD_BYTES_MAX, 0])) this.#addHardState(group, log)
+  }
+
+  #addHardState(group: CommitGroup, log: Log): void {
     const hardState = log.pendingHardState
-    if (hardState === undefined || !log.created) return
-    if (!this.#hasPlace(group, log, [RECORD_BYTES_MAX, 0])) return
+    if (hardState === undefined) return
     log.pendingHardState = undefined
     group.add(log, { type: 'hard-state', incarnation: log.incarnation, hardState })
     group.touch(log).hardState = hardState

@@ -30,6 +30,7 @@ import { decodeSlotHead, FRAME_MAGIC, SLOT_HEAD_BYTES } from './journal-frame.ts
 import { readFrameAt, type ReadRecord } from './journal-reader.ts'
 import type { LogState } from './log-state.ts'
 import { OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES } from './segment-index.ts'
+import type { StoredHardState } from './store.ts'
 import { TXNINDEX_ENTRY_BYTES, txnIndexEntryAt } from './txnindex-format.ts'
 
 /** One line per batch of a `.log` file, and one for the first bytes that are no batch. */
@@ -137,12 +138,13 @@ export function* dumpCheckpoint(bytes: Uint8Array): Generator<string> {
   const next = `next LSN ${nextLsn}  in file ${sequence} from ${position}`
   yield `generation ${generation.number}  ${next}  next incarnation ${state.nextIncarnation}`
   for (const log of state.logs.values()) yield* dumpLog(log)
+  for (const [id, tombstone] of state.tombstones)
+    yield `tombstone ${id}  ${hardStateText(tombstone)}`
 }
 
 function* dumpLog(log: LogState): Generator<string> {
-  const { term, votedFor, suspect } = log.hardState
   yield [
-    `log ${log.id}  folder ${log.directory}  term ${term}  vote ${votedFor ?? 'none'}${suspect ? '  SUSPECT' : ''}`,
+    `log ${log.id}  folder ${log.directory}  ${hardStateText(log.hardState)}`,
     `descriptor of ${log.descriptor.length} bytes  offsets ${log.logStart}..${log.endOffset}`,
     ...(log.localStart > log.logStart ? [`here from ${log.localStart}`] : []),
   ].join('  ')
@@ -166,12 +168,12 @@ function recordLine({ record, place }: ReadRecord): string {
       return `create ${log}  ${record.id} in ${record.directory}`
     case 'drop':
       return `drop ${log}`
-    case 'hard-state': {
-      const { term, votedFor, suspect } = record.hardState
-      return `hard state ${log}  term ${term}  vote ${votedFor ?? 'none'}${suspect ? '  SUSPECT' : ''}`
-    }
+    case 'hard-state':
+      return `hard state ${log}  ${hardStateText(record.hardState)}`
+    case 'tombstone':
+      return `tombstone ${log}  ${hardStateText(record.hardState)}`
     case 'epoch-start':
-      return `epoch start ${log}  epoch ${record.epoch} at ${record.start}`
+      return `epoch start ${log}  epoch ${record.epoch} at ${record.start}${votersText(record)}`
     case 'append':
     case 'copy':
       return [
@@ -204,7 +206,15 @@ function recordLine({ record, place }: ReadRecord): string {
   }
 }
 
+function hardStateText({ term, votedFor, suspect, floor }: StoredHardState): string {
+  const floorText = floor === undefined ? '' : `  floor ${floor.epoch}@${floor.offset}`
+  return `term ${term}  vote ${votedFor ?? 'none'}${floorText}${suspect ? '  SUSPECT' : ''}`
+}
+
+const votersText = ({ voters }: EpochStart): string =>
+  voters === undefined ? '' : ` (voters ${voters.toString()})`
+
 const epochsText = (epochs: readonly EpochStart[]): string =>
-  epochs.map(({ epoch, start }) => `${epoch}@${start}`).join(' ')
+  epochs.map((entry) => `${entry.epoch}@${entry.start}${votersText(entry)}`).join(' ')
 
 const hex = (value: number): string => `0x${value.toString(16).padStart(8, '0')}`

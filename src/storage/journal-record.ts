@@ -6,10 +6,20 @@
 // The format's version stands in the head of each journal file. A type's layout never changes: a record that needs other
 // fields gets a new type, and the old one is still read.
 
-import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../base/brand.ts'
+import { asLeaderEpoch, asLogId, asOffset } from '../base/brand.ts'
 import type { LeaderEpoch, LogId, Offset } from '../base/brand.ts'
 import type { EpochStart } from '../base/epoch-table.ts'
+import type { VoterSet } from '../base/voter-set.ts'
 import { NewerFormatError, type ByteReader, type ByteWriter } from './byte-io.ts'
+import {
+  decodeEpochs,
+  decodeHardState,
+  decodeVoters,
+  encodeEpochs,
+  encodeHardState,
+  encodeVoters,
+  hasVoters,
+} from './raft-fields.ts'
 import type { StoredHardState, LogConfig } from './store.ts'
 
 export interface CreateRecord {
@@ -27,6 +37,13 @@ export interface DropRecord {
   readonly incarnation: number
 }
 
+/** Law R7: what the replica leaves behind. It directly precedes the drop, in the same frame; the next creation of the id ends it. */
+export interface TombstoneRecord {
+  readonly type: 'tombstone'
+  readonly incarnation: number
+  readonly hardState: StoredHardState
+}
+
 export interface HardStateRecord {
   readonly type: 'hard-state'
   readonly incarnation: number
@@ -39,6 +56,7 @@ export interface EpochStartRecord {
   readonly incarnation: number
   readonly epoch: LeaderEpoch
   readonly start: Offset
+  readonly voters?: VoterSet
 }
 
 /** `append`: whole batches at the log end. `copy`: the same bytes again, so that an older journal file can be recycled. */
@@ -118,6 +136,7 @@ export interface ReplaceRecord {
 export type JournalRecord =
   | CreateRecord
   | DropRecord
+  | TombstoneRecord
   | HardStateRecord
   | EpochStartRecord
   | BytesRecord
@@ -140,19 +159,33 @@ const TYPES: { readonly [K in JournalRecord['type']]: number } = {
   install: 12,
   replace: 13,
   release: 14,
+  tombstone: 19,
 }
 /** Of a log that begins above its log start, since level 6 of formats; others are written as before. */
 const INSTALL_ABOVE = 15
+/** Since feature level 12, and only for records that have a floor or voters. This install always has `begin`. */
+const HARD_STATE_WITH_FLOOR = 16
+const EPOCH_START_WITH_VOTERS = 17
+const INSTALL_WITH_VOTERS = 18
 /** As version 1 of the journal had them: without a descriptor, and without `suspect`. */
 const OLD_CREATE = 1
 const OLD_HARD_STATE = 3
 
-/** Upper bound of a record's encoded size without its id, directory, descriptor and epochs. */
+/** Upper bound of a record's encoded size without its id, directory, descriptor, epochs and voters. */
 export const RECORD_BYTES_MAX = 128
 
+function typeOf(record: JournalRecord): number {
+  if (record.type === 'hard-state' && record.hardState.floor !== undefined)
+    return HARD_STATE_WITH_FLOOR
+  if (record.type === 'epoch-start' && record.voters !== undefined) return EPOCH_START_WITH_VOTERS
+  if (record.type === 'install' && hasVoters(record.epochs)) return INSTALL_WITH_VOTERS
+  if (record.type === 'install' && record.begin !== undefined) return INSTALL_ABOVE
+  return TYPES[record.type]
+}
+
 export function encodeRecord(out: ByteWriter, record: JournalRecord): void {
-  const isAbove = record.type === 'install' && record.begin !== undefined
-  out.u8(isAbove ? INSTALL_ABOVE : TYPES[record.type])
+  const type = typeOf(record)
+  out.u8(type)
   out.i64(record.incarnation)
   switch (record.type) {
     case 'create':
@@ -164,11 +197,13 @@ export function encodeRecord(out: ByteWriter, record: JournalRecord): void {
     case 'drop':
       return
     case 'hard-state':
+    case 'tombstone':
       encodeHardState(out, record.hardState)
       return
     case 'epoch-start':
       out.i32(record.epoch)
       out.i64(record.start)
+      if (record.voters !== undefined) encodeVoters(out, record.voters)
       return
     case 'append':
     case 'copy':
@@ -196,9 +231,9 @@ export function encodeRecord(out: ByteWriter, record: JournalRecord): void {
       return
     case 'install':
       out.i64(record.logStart)
-      if (record.begin !== undefined) out.i64(record.begin)
+      if (type !== TYPES.install) out.i64(record.begin ?? record.logStart)
       out.i64(record.tombstonesRemovedBelow)
-      encodeEpochs(out, record.epochs)
+      encodeEpochs(out, record.epochs, type === INSTALL_WITH_VOTERS)
       return
     case 'replace':
       out.i64(record.base)
@@ -233,16 +268,21 @@ export function decodeRecord(input: ByteReader): JournalRecord {
     case TYPES.drop:
       return { type: 'drop', incarnation }
     case TYPES['hard-state']:
+    case HARD_STATE_WITH_FLOOR:
     case OLD_HARD_STATE: {
-      const withSuspect = type !== OLD_HARD_STATE
-      return { type: 'hard-state', incarnation, hardState: decodeHardState(input, withSuspect) }
+      const withFlags = type !== OLD_HARD_STATE
+      return { type: 'hard-state', incarnation, hardState: decodeHardState(input, withFlags) }
     }
+    case TYPES.tombstone:
+      return { type: 'tombstone', incarnation, hardState: decodeHardState(input, true) }
     case TYPES['epoch-start']:
+    case EPOCH_START_WITH_VOTERS:
       return {
         type: 'epoch-start',
         incarnation,
         epoch: asLeaderEpoch(input.i32()),
         start: asOffset(input.i64()),
+        ...(type === EPOCH_START_WITH_VOTERS ? decodeVoters(input) : {}),
       }
     case TYPES.append:
     case TYPES.copy:
@@ -259,14 +299,8 @@ export function decodeRecord(input: ByteReader): JournalRecord {
       }
     case TYPES.install:
     case INSTALL_ABOVE:
-      return {
-        type: 'install',
-        incarnation,
-        logStart: asOffset(input.i64()),
-        ...(type === INSTALL_ABOVE ? { begin: asOffset(input.i64()) } : {}),
-        tombstonesRemovedBelow: asOffset(input.i64()),
-        epochs: decodeEpochs(input),
-      }
+    case INSTALL_WITH_VOTERS:
+      return decodeInstall(input, type, incarnation)
     case TYPES.replace:
       return decodeReplace(input, incarnation)
     case TYPES['log-start']:
@@ -275,6 +309,19 @@ export function decodeRecord(input: ByteReader): JournalRecord {
       return { type: 'release', incarnation, offset: asOffset(input.i64()) }
     default:
       throw new NewerFormatError(`unknown journal record type ${type}`)
+  }
+}
+
+function decodeInstall(input: ByteReader, type: number, incarnation: number): InstallRecord {
+  const logStart = asOffset(input.i64())
+  const begin = type === TYPES.install ? logStart : asOffset(input.i64())
+  return {
+    type: 'install',
+    incarnation,
+    logStart,
+    ...(begin === logStart ? {} : { begin }),
+    tombstonesRemovedBelow: asOffset(input.i64()),
+    epochs: decodeEpochs(input, type === INSTALL_WITH_VOTERS),
   }
 }
 
@@ -324,20 +371,6 @@ function decodeReplace(input: ByteReader, incarnation: number): ReplaceRecord {
   }
 }
 
-export function encodeHardState(out: ByteWriter, state: StoredHardState): void {
-  out.i64(state.term)
-  out.i64(state.votedFor ?? -1)
-  out.u8(state.suspect ? 1 : 0)
-}
-
-/** What was written before there was `suspect` ends with the vote. */
-export function decodeHardState(input: ByteReader, withSuspect: boolean): StoredHardState {
-  const term = input.i64()
-  const votedFor = input.i64()
-  const suspect = withSuspect && input.u8() !== 0
-  return { term, votedFor: votedFor === -1 ? undefined : asNodeId(votedFor), suspect }
-}
-
 /** Of logs made before there were descriptors. */
 export const NO_DESCRIPTOR = new Uint8Array(0)
 
@@ -348,22 +381,6 @@ export function writeDescriptor(out: ByteWriter, descriptor: Uint8Array): void {
 
 export function readDescriptor(input: ByteReader): Uint8Array {
   return new Uint8Array(input.bytes(input.u32()))
-}
-
-export function encodeEpochs(out: ByteWriter, epochs: readonly EpochStart[]): void {
-  out.u32(epochs.length)
-  for (const { epoch, start } of epochs) {
-    out.i32(epoch)
-    out.i64(start)
-  }
-}
-
-export function decodeEpochs(input: ByteReader): EpochStart[] {
-  const epochs: EpochStart[] = []
-  for (let n = input.u32(); n > 0; n--) {
-    epochs.push({ epoch: asLeaderEpoch(input.i32()), start: asOffset(input.i64()) })
-  }
-  return epochs
 }
 
 export function encodeConfig(out: ByteWriter, config: LogConfig): void {

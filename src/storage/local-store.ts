@@ -38,6 +38,7 @@ import {
   type LogPriority,
   type Snapshots,
   type Store,
+  type StoredHardState,
   type StoredLog,
   type StoreStats,
 } from './store.ts'
@@ -47,6 +48,7 @@ import { journalMetrics } from './storage-metrics.ts'
 import { beginAsSuspect, endSuspicion } from './suspicion.ts'
 import { LogTail } from './log-tail.ts'
 import { TailCache } from './tail-cache.ts'
+import { stricterTombstone } from './tombstone.ts'
 
 /** A clean stop writes tails back for so long: each costs a sync, and some disks are slow. The journal keeps the rest. */
 const CLOSE_WRITEBACK_MS_MAX = 400
@@ -59,7 +61,8 @@ export class LocalStore implements Store {
   readonly generation: number
   #suspect: boolean
   #level: number
-  #identityWritten: Promise<void> | undefined
+  /** Writes of the identity file run one after the other. Never rejects. */
+  #identityWritten: Promise<void> = Promise.resolve()
   readonly #env: StoreEnv
   readonly #options: StoreOptions
   readonly #directory: string
@@ -81,6 +84,8 @@ export class LocalStore implements Store {
   readonly #rewrites: Rewrites
   readonly #host: LogOwner
   readonly #logs = new Map<LogId, Log>()
+  /** As accepted; those of `#state` follow with the journal. */
+  readonly #tombstones: Map<LogId, StoredHardState>
   /** Dropped logs whose drop is not durable yet. */
   readonly #dropping = new Set<Log>()
   readonly #snapshots = new Map<StoredLog, SnapshotFiles>()
@@ -103,6 +108,7 @@ export class LocalStore implements Store {
     this.#directory = options.directory
     this.#lock = opened.lock
     this.#state = recovered.state
+    this.#tombstones = new Map(recovered.state.tombstones)
     this.#slots = recovered.slots
     this.#writer = new JournalWriter(this.#slots, host, recovered, journalMetrics(options, clock))
     this.#files = new FileCache(disk, options.maxOpenFiles)
@@ -186,21 +192,29 @@ export class LocalStore implements Store {
     assert(this.#logs.size === 0, 'a directory that holds something takes no place')
     await beginAsSuspect(this.#env, this.#directory)
     await this.replacedDirectories.accept([...known, presentId])
-    await this.#writeIdentity({ directoryId: presentId, level: this.#level })
+    await this.#changeIdentity(() =>
+      this.#writeIdentity({ directoryId: presentId, level: this.#level }),
+    )
   }
 
   get level(): number {
     return this.#level
   }
 
-  async raiseLevel(level: number): Promise<void> {
-    assert(level > this.#level, () => `from level ${this.#level} to ${level}`)
-    await this.#writeIdentity({ directoryId: this.presentId, level })
-    this.#level = level
+  raiseLevel(level: number): Promise<void> {
+    return this.#changeIdentity(async () => {
+      if (level <= this.#level) return
+      await this.#writeIdentity({ directoryId: this.presentId, level })
+      this.#level = level
+    })
   }
 
   #writeIdentity(identity: Identity): Promise<void> {
-    const writing = writeIdentity(this.#env.disk, this.#directory, identity)
+    return writeIdentity(this.#env.disk, this.#directory, identity)
+  }
+
+  #changeIdentity(change: () => Promise<void>): Promise<void> {
+    const writing = this.#identityWritten.then(change)
     // Whoever asked hears of a failure.
     this.#identityWritten = writing.catch(() => undefined)
     return writing
@@ -227,6 +241,7 @@ export class LocalStore implements Store {
       descriptor.length <= DESCRIPTOR_BYTES_MAX,
       () => `descriptor of ${descriptor.length} bytes`,
     )
+    this.#checkTombstone(id, options.tombstone)
     if (this.#logs.has(id)) throw new StoreError('exists', `log ${id} already exists`)
     const incarnation = this.#state.nextIncarnation
     const directory = `${options.directory}.${incarnation}`
@@ -240,13 +255,18 @@ export class LocalStore implements Store {
     this.#logs.set(id, log)
     const last = [...this.#dropping].findLast((other) => other.id === id)
     if (last !== undefined) last.successor = log
-    log.queue.push({ kind: 'create', isFree: () => last === undefined || last.dropJournaled })
+    const tombstone = stricterTombstone(this.#tombstones.get(id), options.tombstone)
+    this.#tombstones.delete(id)
+    const isFree = (): boolean => last === undefined || last.dropJournaled
+    log.queue.push({ kind: 'create', isFree, hasTombstone: tombstone !== undefined })
+    if (tombstone !== undefined) log.saveHardState(tombstone)
     this.#committer.wake(log)
     return log
   }
 
-  drop(id: LogId): void {
+  drop(id: LogId, tombstone?: StoredHardState): void {
     this.#checkOpen()
+    this.#checkTombstone(id, tombstone)
     const log = this.#logs.get(id)
     assert(log !== undefined, () => `no log ${id} to drop`)
     this.#logs.delete(id)
@@ -254,7 +274,27 @@ export class LocalStore implements Store {
     this.#reads.forget(log)
     this.#rolls.forget(log)
     log.tail.clear()
-    log.enqueueDrop()
+    log.enqueueDrop(tombstone)
+    if (tombstone !== undefined) this.#tombstones.set(id, tombstone)
+  }
+
+  get tombstones(): ReadonlyMap<LogId, StoredHardState> {
+    return this.#tombstones
+  }
+
+  removeTombstone(id: LogId): void {
+    this.#checkOpen()
+    // Without an accepted one, a journaled tombstone belongs to a creation that is still queued.
+    if (!this.#tombstones.delete(id)) return
+    this.#state.tombstones.delete(id)
+    for (const log of this.#dropping) if (log.id === id) log.cancelTombstone()
+  }
+
+  #checkTombstone(id: LogId, tombstone: StoredHardState | undefined): void {
+    assert(
+      tombstone === undefined || this.#level >= Level.MEMBERSHIP,
+      () => `a tombstone of ${id} below the feature level`,
+    )
   }
 
   flush(): Promise<void> {

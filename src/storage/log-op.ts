@@ -1,10 +1,11 @@
 // Changes of a log that were accepted and wait for their place in the journal, in order.
 
-import type { LeaderEpoch, Offset } from '../base/brand.ts'
+import type { Offset } from '../base/brand.ts'
+import type { EpochStart } from '../base/epoch-table.ts'
 import type { Position } from '../base/position.ts'
 import type { SegmentState } from './log-state.ts'
 import type { WritablePiece } from './segment-writer.ts'
-import type { StoredInstall } from './store.ts'
+import type { StoredHardState, StoredInstall } from './store.ts'
 
 /** What the log's durable position becomes once the change is durable, unless a truncation is pending then. */
 export interface Mark {
@@ -17,6 +18,8 @@ export interface CreateOp {
   readonly kind: 'create'
   /** The drop of the id's last incarnation must be journaled first: there is never more than one. */
   readonly isFree: () => boolean
+  /** The log starts from a tombstone, so its hard state goes into the same frame. */
+  readonly hasTombstone: boolean
 }
 
 export interface AppendOp extends Mark {
@@ -28,8 +31,7 @@ export interface AppendOp extends Mark {
 
 export interface EpochStartOp extends Mark {
   readonly kind: 'epoch-start'
-  readonly epoch: LeaderEpoch
-  readonly start: Offset
+  readonly entry: EpochStart
 }
 
 export interface TruncateOp extends Mark {
@@ -68,6 +70,8 @@ export type Replacement = Omit<ReplaceOp, 'kind' | 'done'>
 
 export interface DropOp {
   readonly kind: 'drop'
+  /** Cleared if the tombstone is removed before the drop is journaled. */
+  tombstone: StoredHardState | undefined
 }
 
 /** Says when everything before it is durable. */

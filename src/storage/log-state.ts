@@ -10,8 +10,9 @@
 
 import { assert } from '../base/assert.ts'
 import { asLocalStart, asOffset, type LocalStart, type LogId, type Offset } from '../base/brand.ts'
-import { EpochTable } from '../base/epoch-table.ts'
+import { EpochTable, epochStartOf } from '../base/epoch-table.ts'
 import type { Position } from '../base/position.ts'
+import type { VoterSet } from '../base/voter-set.ts'
 import type { BatchSummary } from '../records/batch-header.ts'
 import type {
   BytesRecord,
@@ -100,6 +101,11 @@ export class LogState {
     return { epoch: this.epochs.last, offset: this.endOffset }
   }
 
+  /** The configuration of the last epoch start; undefined while the initial voters apply. */
+  get voters(): VoterSet | undefined {
+    return this.epochs.entries.at(-1)?.voters
+  }
+
   /** Where what readers may ask for begins on this disk. */
   get localStart(): LocalStart {
     return asLocalStart(Math.max(this.#firstOffset, this.logStart, this.released))
@@ -126,7 +132,10 @@ export class LogState {
   }
 
   /** `piece` comes with `append` and `copy`: the new one, or the same with its new place. */
-  apply(record: Exclude<JournalRecord, { type: 'create' | 'drop' }>, piece?: Piece): void {
+  apply(
+    record: Exclude<JournalRecord, { type: 'create' | 'drop' | 'tombstone' }>,
+    piece?: Piece,
+  ): void {
     switch (record.type) {
       case 'hard-state':
         this.hardState = record.hardState
@@ -136,7 +145,7 @@ export class LogState {
           record.start === this.endOffset,
           () => `epoch starts at ${record.start}, not at the end`,
         )
-        this.epochs.add({ epoch: record.epoch, start: record.start })
+        this.epochs.add(epochStartOf(record))
         return
       case 'append':
         assert(piece !== undefined, 'an append has its piece')

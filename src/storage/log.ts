@@ -14,9 +14,10 @@ import {
   type LogId,
   type Offset,
 } from '../base/brand.ts'
-import { NO_EPOCH, type EpochTable } from '../base/epoch-table.ts'
+import { epochStartOf, NO_EPOCH, type EpochTable } from '../base/epoch-table.ts'
 import { Level } from '../base/format-level.ts'
 import { type Position } from '../base/position.ts'
+import type { VoterSet } from '../base/voter-set.ts'
 import { type BatchSummary } from '../records/batch-header.ts'
 import { AcceptedStarts } from './accepted-starts.ts'
 import { splitBatches } from './append-parts.ts'
@@ -27,6 +28,7 @@ import { checkContiguous, checkCut, checkInstall } from './log-checks.ts'
 import { DurableEnd } from './durable-end.ts'
 import { LogDamage } from './log-damage.ts'
 import { positionBelow } from './position-below.ts'
+import { hasVoters } from './raft-fields.ts'
 import type { LogOwner } from './log-owner.ts'
 import type { LogReads } from './log-reads.ts'
 import { crcOfBatches, type Extent, type WritablePiece } from './segment-writer.ts'
@@ -202,18 +204,21 @@ export class Log implements StoredLog {
 
   saveHardState(state: StoredHardState): void {
     this.#checkUsable()
-    this.#hardState = state
-    this.pendingHardState = state
+    const { term, votedFor, suspect } = state
+    // Voters cannot change below that level, so the floor protects nothing there.
+    this.#hardState = this.#host.level() >= Level.MEMBERSHIP ? state : { term, votedFor, suspect }
+    this.pendingHardState = this.#hardState
     this.#host.wake(this)
   }
 
-  startEpoch(epoch: LeaderEpoch): void {
+  startEpoch(epoch: LeaderEpoch, voters?: VoterSet): void {
     this.#checkUsable()
     assert(epoch > this.#epochs.last, () => `epoch ${epoch} after ${this.#epochs.last}`)
-    const start = this.#end.offset
-    this.#epochs.add({ epoch, start })
-    this.#end = { epoch, offset: start }
-    this.#push({ kind: 'epoch-start', epoch, start, after: this.#end, cut: false })
+    if (voters !== undefined) this.#checkVoters()
+    const entry = epochStartOf({ epoch, start: this.#end.offset, voters })
+    this.#epochs.add(entry)
+    this.#end = { epoch, offset: entry.start }
+    this.#push({ kind: 'epoch-start', entry, after: this.#end, cut: false })
   }
 
   append(
@@ -263,6 +268,7 @@ export class Log implements StoredLog {
   install(to: StoredInstall): void {
     this.#checkUsable()
     checkInstall(to)
+    if (hasVoters(to.epochs)) this.#checkVoters()
     this.damages.clear()
     const { logStart, begin = logStart, epochs } = to
     if (begin > logStart) this.#checkReleases()
@@ -372,7 +378,7 @@ export class Log implements StoredLog {
    * What waits for a place in the journal needs none any more, but for the creation: on a full disk there may never be
    * one. Who waits for it waits for the drop.
    */
-  enqueueDrop(): void {
+  enqueueDrop(tombstone: StoredHardState | undefined): void {
     this.dropped = true
     const waiting = this.queue.splice(0)
     for (const op of waiting) {
@@ -380,9 +386,14 @@ export class Log implements StoredLog {
       if (op.kind === 'replace') op.done(false)
     }
     this.queue.push(...waiting.filter((op) => op.kind === 'create'))
-    this.#push({ kind: 'drop' })
+    this.#push({ kind: 'drop', tombstone })
     this.queue.push(...waiting.filter((op) => op.kind === 'marker'))
     this.shut(`log ${this.id} was dropped`)
+  }
+
+  /** Its drop, if that is still queued, leaves no tombstone. */
+  cancelTombstone(): void {
+    for (const op of this.queue) if (op.kind === 'drop') op.tombstone = undefined
   }
 
   settled(): Promise<void> {
@@ -427,6 +438,13 @@ export class Log implements StoredLog {
   /** A build that does not know that a log may begin above its log start must not meet one. */
   #checkReleases(): void {
     assert(this.#host.level() >= Level.TIERS, () => `${this.id} begins above its log start`)
+  }
+
+  #checkVoters(): void {
+    assert(
+      this.#host.level() >= Level.MEMBERSHIP,
+      () => `${this.id} changes voters below the feature level`,
+    )
   }
 
   #checkUsable(): void {

@@ -4,10 +4,10 @@
 import { RECORD_BYTES_MAX } from './journal-record.ts'
 import type { Log } from './log.ts'
 import type { QueuedOp, ReplaceOp } from './log-op.ts'
+import { epochsBytes, votersBytes } from './raft-fields.ts'
 
 /** Id and folder of a log, encoded. */
 const NAME_BYTES_MAX = 1024
-const EPOCH_BYTES = 12
 
 /** Which operations wait for whoever works on the log's files, and are followed by work on them. */
 export const FILES_FOLLOW: { readonly [K in QueuedOp['kind']]: boolean } = {
@@ -49,7 +49,10 @@ export function compoundBytes(log: Log): [number, number] {
   return [meta, data]
 }
 
-/** What an operation takes at most in a frame: bytes of records and of data. */
+/**
+ * What an operation takes at most in a frame: bytes of records and of data. `RECORD_BYTES_MAX` leaves room for the hard state or the
+ * tombstone (38 bytes) that may go with a creation, an install or a drop.
+ */
 export function opBytes(log: Log, op: QueuedOp): [number, number] {
   switch (op.kind) {
     case 'append':
@@ -57,7 +60,11 @@ export function opBytes(log: Log, op: QueuedOp): [number, number] {
     case 'create':
       return [RECORD_BYTES_MAX + NAME_BYTES_MAX + log.descriptor.length, 0]
     case 'install':
-      return [RECORD_BYTES_MAX + EPOCH_BYTES * op.to.epochs.length, 0]
+      return [RECORD_BYTES_MAX + epochsBytes(op.to.epochs), 0]
+    case 'epoch-start': {
+      const { voters } = op.entry
+      return [RECORD_BYTES_MAX + (voters === undefined ? 0 : votersBytes(voters)), 0]
+    }
     default:
       return [RECORD_BYTES_MAX, 0]
   }

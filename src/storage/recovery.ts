@@ -20,7 +20,8 @@ import type { DiskFile } from '../env/disk.ts'
 import { summarizeBatches } from '../records/batch-header.ts'
 import { FormatError, NewerFormatError } from './byte-io.ts'
 import { encodeCheckpoint, readCheckpoint, writeCheckpoint, type Checkpoint } from './checkpoint.ts'
-import { isDiskError, readWholeFile } from './files.ts'
+import { logsInJournal } from './damaged-logs.ts'
+import { isDiskError } from './files.ts'
 import { readBlobs } from './journal-blobs.ts'
 import {
   decodeSlotHead,
@@ -29,7 +30,7 @@ import {
   type Generation,
   type SlotHead,
 } from './journal-frame.ts'
-import { framesIn, replayJournal, type ReadFrame } from './journal-reader.ts'
+import { replayJournal, type ReadFrame } from './journal-reader.ts'
 import { JournalSlots } from './journal-slots.ts'
 import type { SegmentDamage } from './find-damage.ts'
 import type { Piece } from './log-state.ts'
@@ -37,7 +38,7 @@ import { matchFiles } from './match-files.ts'
 import type { NodeState } from './node-state.ts'
 import type { StoreEnv, StoreOptions } from './options.ts'
 import type { FileSystemSpace } from './space.ts'
-import { type DamagedLog, JournalDamage, StoreError } from './store.ts'
+import { JournalDamage, StoreError } from './store.ts'
 
 const SPARES_MIN = 2
 const SECTOR_BYTES = 512
@@ -67,25 +68,9 @@ export async function recover(env: StoreEnv, options: StoreOptions): Promise<Rec
     return await recoverWhole(env, options)
   } catch (error) {
     if (!(error instanceof JournalDamage)) throw error
-    const created = await createdIn(env, `${options.directory}/journal`)
-    throw new JournalDamage(error.message, [...error.logs, ...created])
+    const logs = await logsInJournal(env.disk, `${options.directory}/journal`, error.logs)
+    throw new JournalDamage(error.message, logs)
   }
-}
-
-/** What any frame that can be read says was created; some of it may be gone again. */
-async function createdIn({ disk }: StoreEnv, journal: string): Promise<DamagedLog[]> {
-  const created = []
-  for (const { name } of await disk.list(journal)) {
-    if (!JournalSlots.isSlotName(name)) continue
-    for (const { records } of framesIn(await readWholeFile(disk, `${journal}/${name}`))) {
-      for (const { record } of records) {
-        if (record.type !== 'create') continue
-        const { id, directory, descriptor } = record
-        created.push({ id, directory, descriptor })
-      }
-    }
-  }
-  return created
 }
 
 async function recoverWhole(env: StoreEnv, options: StoreOptions): Promise<Recovered> {
@@ -156,7 +141,12 @@ async function refusing<T>(
     const logs = [...(known?.logs.values() ?? [])]
     throw new JournalDamage(
       message,
-      logs.map(({ id, directory, descriptor }) => ({ id, directory, descriptor })),
+      logs.map(({ id, directory, descriptor, voters }) => ({
+        id,
+        directory,
+        descriptor,
+        ...(voters && { voters }),
+      })),
     )
   }
 }

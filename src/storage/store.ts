@@ -5,6 +5,7 @@
 import type { LeaderEpoch, LocalStart, LogId, NodeId, Offset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
 import type { EpochStart, EpochTable } from '../base/epoch-table.ts'
+import type { VoterSet } from '../base/voter-set.ts'
 import type { BatchSummary } from '../records/batch-header.ts'
 import type { LevelAge } from './level-age.ts'
 import type { ReplacedDirectories } from './replaced-directories.ts'
@@ -23,7 +24,7 @@ export interface Store {
   takePlace(presentId: string, known: readonly string[]): Promise<void>
   /** Nothing of a later level of formats is written to the directory. */
   readonly level: number
-  /** Durable when it resolves: from then on builds that don't know the level refuse the directory. */
+  /** Durable when it resolves: builds that do not know the level then refuse the directory. A lower or equal level changes nothing. */
   raiseLevel(level: number): Promise<void>
   readonly levelAge: Pick<LevelAge, 'ms' | 'keep'>
   /** This start's journal generation; grows with every start. */
@@ -39,11 +40,19 @@ export interface Store {
   get(id: LogId): StoredLog | undefined
   /**
    * Starts an empty log. `directory` is the folder's readable part (`<topic>-<partition>`); the incarnation is added to it.
+   * If the id has a tombstone, the log's hard state starts from it, atomically with the creation, and the tombstone goes.
    * Fails (throws StoreError) with `exists` or `storage-full`.
    */
   create(id: LogId, options: CreateOptions): StoredLog
-  /** Journals the end of this incarnation; its files go after that record is durable. The handle is dead at once, but for `settled`. */
-  drop(id: LogId): void
+  /**
+   * Journals the end of this incarnation; its files go after that record is durable. The handle is dead at once, but for `settled`.
+   * `tombstone`: the hard state that a removed replica leaves behind, atomically with the drop (law R7). It needs `Level.MEMBERSHIP`.
+   */
+  drop(id: LogId, tombstone?: StoredHardState): void
+  /** The tombstones of removed replicas. No id has both a tombstone and a log. */
+  readonly tombstones: ReadonlyMap<LogId, StoredHardState>
+  /** For a group that is gone for good. Durable with the next checkpoint, so a crash may bring the tombstone back. */
+  removeTombstone(id: LogId): void
   /** Resolves when everything accepted before the call, on every log, is durable. All calls of one turn share one round. */
   flush(): Promise<void>
   /** True while producers are refused because the disk is full; it recovers by itself. */
@@ -77,6 +86,8 @@ export interface CreateOptions {
    * changed, at most `DESCRIPTOR_BYTES_MAX` bytes; empty where it is left out.
    */
   readonly descriptor?: Uint8Array | undefined
+  /** The controller's record of an earlier removal, in case the stored tombstone was lost. The stricter values of the two apply. */
+  readonly tombstone?: StoredHardState | undefined
 }
 
 export interface StoreStats {
@@ -102,6 +113,8 @@ export interface StoredHardState {
   readonly votedFor: NodeId | undefined
   /** The replica may have lost position, term or vote: it takes no part in majorities until it is sure again (law R5). */
   readonly suspect: boolean
+  /** Law R7: it neither votes for a log that ends below the floor, nor campaigns with one. Not stored below `Level.MEMBERSHIP`. */
+  readonly floor?: Position
 }
 
 /** What an installed log starts from: everything below `begin` is known by the epochs only. */
@@ -136,12 +149,12 @@ export interface StoredLog {
   readonly bytes: number
   configure(config: LogConfig): void
 
-  /** Journals term and vote. `durableHardState` moves when it is durable (law R2). */
+  /** Journals term and vote. `durableHardState` moves when it is durable (law R2). A floor is durable no later than a following install. */
   saveHardState(state: StoredHardState): void
   readonly durableHardState: StoredHardState
 
-  /** Appends the zero-width entry M(epoch, end.offset) (law R1). `epoch` must exceed every epoch of the log. */
-  startEpoch(epoch: LeaderEpoch): void
+  /** `durableHardState` moves when it is durable (law R2). A floor is durable no later than an install that follows it. */
+  startEpoch(epoch: LeaderEpoch, voters?: VoterSet): void
   /**
    * Appends whole record batches, base offset and leader epoch already stamped, contiguous from `end.offset`, all of the
    * epoch `end.epoch`. The bytes must not change afterwards, since the store keeps very large ones where they are.
@@ -366,6 +379,8 @@ export interface DamagedLog {
   /** Its folder. */
   readonly directory: string
   readonly descriptor: Uint8Array
+  /** The latest configuration that can still be read; absent if none replaces the descriptor's. */
+  readonly voters?: VoterSet
 }
 
 /** The journal or the checkpoint is damaged: what the node has promised since is not known (law R5). */

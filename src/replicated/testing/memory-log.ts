@@ -11,6 +11,7 @@ import {
 } from '../../base/brand.ts'
 import { EpochTable, NO_EPOCH } from '../../base/epoch-table.ts'
 import type { Position } from '../../base/position.ts'
+import type { VoterSet } from '../../base/voter-set.ts'
 import type { BatchSummary } from '../../records/batch-header.ts'
 import {
   type StoredInstall,
@@ -64,8 +65,8 @@ export class MemoryLog {
     return this.#batches.reduce((sum, batch) => sum + batch.bytes.length, 0)
   }
 
-  startEpoch(epoch: LeaderEpoch): void {
-    this.epochs.add({ epoch, start: this.end.offset })
+  startEpoch(epoch: LeaderEpoch, voters?: VoterSet): void {
+    this.epochs.add({ epoch, start: this.end.offset, ...(voters && { voters }) })
     this.end = { epoch, offset: this.end.offset }
   }
 

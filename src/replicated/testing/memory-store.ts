@@ -12,6 +12,7 @@ import {
 import { NO_EPOCH } from '../../base/epoch-table.ts'
 import { Level } from '../../base/format-level.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
+import type { VoterSet } from '../../base/voter-set.ts'
 import type { BatchSummary } from '../../records/batch-header.ts'
 import { positionBelow } from '../../storage/position-below.ts'
 import {
@@ -28,6 +29,7 @@ import {
   type StoredLog,
   StoreError,
 } from '../../storage/store.ts'
+import { stricterTombstone } from '../../storage/tombstone.ts'
 import { MemoryLog } from './memory-log.ts'
 
 export class MemoryStore implements Store {
@@ -81,12 +83,22 @@ export class MemoryStore implements Store {
     if (this.#logs.has(id)) throw new StoreError('exists', id)
     if (this.full) throw new StoreError('storage-full', options.directory)
     const log = new MemoryStoredLog(id, this, options.descriptor)
+    const tombstone = stricterTombstone(this.tombstones.get(id), options.tombstone)
+    if (tombstone !== undefined) log.saveHardState(tombstone)
+    this.tombstones.delete(id)
     this.#logs.set(id, log)
     return log
   }
 
-  drop(id: LogId): void {
+  readonly tombstones = new Map<LogId, StoredHardState>()
+
+  removeTombstone(id: LogId): void {
+    this.tombstones.delete(id)
+  }
+
+  drop(id: LogId, tombstone?: StoredHardState): void {
     assert(this.#logs.delete(id), `drop of unknown log ${id}`)
+    if (tombstone !== undefined) this.tombstones.set(id, tombstone)
   }
 
   flush(): Promise<void> {
@@ -196,8 +208,8 @@ export class MemoryStoredLog implements StoredLog {
     this.#store.accepted()
   }
 
-  startEpoch(epoch: LeaderEpoch): void {
-    this.#log.startEpoch(epoch)
+  startEpoch(epoch: LeaderEpoch, voters?: VoterSet): void {
+    this.#log.startEpoch(epoch, voters)
     this.#store.accepted()
   }
 

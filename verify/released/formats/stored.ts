@@ -91,6 +91,8 @@ const journalRecords: {
   'log-start': [{ ...log, type: 'log-start', offset: asOffset(LARGE) }],
   // Of level 6.
   release: [],
+  // Of level 12.
+  tombstone: [],
 }
 
 const slotHead = format<SlotHead>({
