@@ -1,7 +1,7 @@
 // A bounded queue in front of one worker thread. The thread starts with the first request, and ends when a request times out or when
 // it has been idle; the next request starts another.
 
-import type { Env, Timer } from './env.ts'
+import type { Env, Host, Timer } from './env.ts'
 import type { WorkerLimits, WorkerOutcome, WorkerProgram, WorkerThread } from './workers.ts'
 
 export interface WorkerQueueOptions<Request, Response> extends WorkerLimits {
@@ -18,7 +18,7 @@ export type QueuedOutcome<Response> =
   | WorkerOutcome<Response>
   | { readonly kind: 'timeout' | 'queue-full' }
 
-type WorkerEnv = Pick<Env, 'workers' | 'timers' | 'host'>
+export type WorkerEnv = Pick<Env, 'workers' | 'timers'> & { readonly host: Pick<Host, 'compute'> }
 
 export class WorkerQueue<Request, Response> {
   readonly #env: WorkerEnv

@@ -1,4 +1,4 @@
-// What the worker thread does for `formats.ts` and `records/decoder.ts`. Each format, with its libraries, is loaded on first use.
+// What the worker thread does for `formats.ts`. Each format, with its libraries, is loaded on first use.
 
 import { InvalidSchemaError, TooComplexError } from './errors.ts'
 import type { SchemaFormat } from './format.ts'
@@ -14,20 +14,22 @@ import type {
   SchemaType,
 } from './schema.ts'
 
-async function loadFormat(type: SchemaType): Promise<SchemaFormat<unknown>> {
+export async function loadSchemaFormat(type: SchemaType): Promise<SchemaFormat<unknown>> {
   switch (type) {
     case 'AVRO':
       return (await import('./avro/format.ts')).avroFormat
-    default:
-      throw new InvalidSchemaError(`this build cannot parse ${type} schemas`)
+    case 'PROTOBUF':
+      return (await import('./protobuf/format.ts')).protobufFormat
+    case 'JSON':
+      return (await import('./json-schema/format.ts')).createJsonSchemaFormat()
   }
 }
 
-export async function canonicalSchema(
+export function canonicalSchema(
+  format: SchemaFormat<unknown>,
   source: SchemaSource,
   options: SchemaParseOptions,
-): Promise<CanonicalSchema> {
-  const format = await loadFormat(source.type)
+): CanonicalSchema {
   const canonical = format.canonical(format.parse(source, options))
   // Printing can lengthen a schema, and what is stored must be accepted when it is read back.
   const bytes = Math.max(Buffer.byteLength(canonical.text), Buffer.byteLength(canonical.normalized))
@@ -39,19 +41,21 @@ export async function canonicalSchema(
   return canonical
 }
 
-export async function renderSchema(
+export function renderSchema(
+  format: SchemaFormat<unknown>,
   source: SchemaSource,
   name: string,
   fileName: string,
-): Promise<string> {
-  const format = await loadFormat(source.type)
+): string {
   return format.render?.(format.parse(source, { lenient: true }), name, fileName) ?? source.text
 }
 
 /** Compares the schema with every version in `earlier`, newest first, and stops at the first conflict. */
-export async function incompatibilities(check: CompatibilityCheck): Promise<Incompatibility[]> {
+export function incompatibilities(
+  format: SchemaFormat<unknown>,
+  check: CompatibilityCheck,
+): Incompatibility[] {
   const { schema, level, policy } = check
-  const format = await loadFormat(schema.type)
   const proposed = format.parse(schema, { lenient: true })
   const directions = (['BACKWARD', 'FORWARD'] as const).filter(
     (direction) => level.startsWith(direction) || level.startsWith('FULL'),
@@ -64,7 +68,9 @@ export async function incompatibilities(check: CompatibilityCheck): Promise<Inco
         earlier === undefined
           ? [typeChanged(source.type, schema.type)]
           : format.differences({ reader, writer, policy })
-      return differences.map((difference) => explain(difference, version, direction))
+      return differences
+        .slice(0, SCHEMA_LIMITS.differencesMax)
+        .map((difference) => explain(difference, version, direction))
     })
     if (found.length > 0) return found.slice(0, SCHEMA_LIMITS.differencesMax)
   }

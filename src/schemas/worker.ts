@@ -1,12 +1,11 @@
 // The main thread's side of a schema worker thread: checks sizes, queues jobs, and words the ways in which a job can fail.
 
-import type { Env } from '../env/env.ts'
-import { WorkerQueue } from '../env/worker-queue.ts'
+import { type WorkerEnv, WorkerQueue } from '../env/worker-queue.ts'
 import { SCHEMA_LIMITS } from './limits.ts'
 import type { SchemaProblem, SchemaResult, SchemaSource } from './schema.ts'
 import type { SchemaJob } from './worker-program.ts'
 
-export type SchemaEnv = Pick<Env, 'workers' | 'timers' | 'host'>
+export type SchemaEnv = WorkerEnv
 
 const PROBLEMS = {
   timeout: {

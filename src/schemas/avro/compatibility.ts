@@ -110,7 +110,7 @@ class Resolution {
     const written = new Map(writer.fields.map((field) => [field.name, field]))
     const differences = reader.fields.flatMap((field) => {
       const matches = [field.name, ...field.aliases].flatMap((name) => written.get(name) ?? [])
-      const [match, second] = new Set(matches)
+      const [match, second] = matches
       const path = `.${field.name}`
       if (match === undefined) {
         if (field.default !== undefined) return []
@@ -119,7 +119,7 @@ class Resolution {
         return [{ rule: 'READER_FIELD_MISSING_DEFAULT_VALUE', path, description }]
       }
       if (second === undefined) return under(path, this.compare(field.type, match.type))
-      const description = `the reader's field matches both ${match.name} and ${second.name} of the writer`
+      const description = `the name and aliases of the reader's field match more than once (${match.name}, ${second.name}); remove an alias`
       return [{ rule: 'AMBIGUOUS_FIELD_ALIAS', path, description }]
     })
     return capped(differences)

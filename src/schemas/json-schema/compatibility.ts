@@ -1,0 +1,304 @@
+// Whether a reader's JSON Schema accepts every value that a writer's accepts. The writer's schema is split into cases of one JSON type
+// without alternatives, and each of the reader's constraints must follow from the constraints of each case. What cannot be shown to
+// follow is refused. As in Confluent's registry, `oneOf` counts as `anyOf`.
+
+import { RE2JS, RE2JSException } from 're2js'
+import { StepBudget } from '../errors.ts'
+import { type ExactJson, ExactNumber, ExactObject, printExactJson } from '../exact-json.ts'
+import { SCHEMA_LIMITS } from '../limits.ts'
+import type { SchemaDifference } from '../schema.ts'
+import { arrayDifferences } from './array-rules.ts'
+import { SchemaEquivalence } from './equivalence.ts'
+import { listAt } from './keywords.ts'
+import { conjunctsOf, type JsonSchemaGraph, type ResolvedRef } from './load.ts'
+import { objectDifferences } from './object-rules.ts'
+import {
+  jsonDifference,
+  numberDifferences,
+  type RuleInput,
+  stringDifferences,
+  unchangedKeywords,
+  valuesAt,
+} from './rules.ts'
+
+const TYPES = ['object', 'array', 'string', 'number', 'integer', 'boolean', 'null'] as const
+type JsonType = (typeof TYPES)[number]
+const CHOICES = ['anyOf', 'oneOf']
+
+/** The writer's values of one type that satisfy all `schemas`. */
+interface WriterCase {
+  readonly schemas: readonly ExactObject[]
+  readonly type: JsonType
+  /** All of them, printed, if they are enumerated. */
+  readonly values: readonly string[] | undefined
+}
+
+export function jsonSchemaDifferences(
+  reader: JsonSchemaGraph,
+  writer: JsonSchemaGraph,
+  isLenient: boolean,
+): SchemaDifference[] {
+  const inclusion = new Inclusion(new Map([...reader.refs, ...writer.refs]), isLenient)
+  return inclusion.compare('#', reader.root, [writer.root])
+}
+
+class Inclusion {
+  readonly #refs: ReadonlyMap<ExactObject, ResolvedRef>
+  readonly #isLenient: boolean
+  readonly #budget = new StepBudget()
+  readonly #equivalence: SchemaEquivalence
+  readonly #ids = new Map<ExactJson, number>()
+  readonly #results = new Map<string, SchemaDifference[]>()
+  /** The keys of results that may rest on the assumption that an enclosing pair is compatible. */
+  readonly #provisional: string[] = []
+  readonly #patterns = new Map<string, RE2JS | undefined>()
+  readonly #enums = new Map<ExactObject, ReadonlyMap<string, ExactJson>>()
+
+  constructor(refs: ReadonlyMap<ExactObject, ResolvedRef>, isLenient: boolean) {
+    this.#refs = refs
+    this.#isLenient = isLenient
+    this.#equivalence = new SchemaEquivalence(refs, this.#budget)
+  }
+
+  compare(path: string, reader: ExactJson, writers: readonly ExactJson[]): SchemaDifference[] {
+    if (reader === true) return []
+    const key = [reader, ...writers].map((schema) => this.#idOf(this.#dereferenced(schema))).join()
+    let found = this.#results.get(key)
+    if (found === undefined) {
+      const mark = this.#provisional.push(key) - 1
+      this.#results.set(key, [])
+      found = this.#budget.descend(() => this.#differences(reader, writers))
+      if (found.length > 0)
+        for (const each of this.#provisional.splice(mark)) this.#results.delete(each)
+      this.#results.set(key, found)
+    }
+    return found.map((difference) => ({ ...difference, path: path + difference.path }))
+  }
+
+  #differences(reader: ExactJson, writers: readonly ExactJson[]): SchemaDifference[] {
+    const schemas = this.#conjuncts(writers)
+    if (schemas === undefined || this.#changedParts(reader, schemas)?.length === 0) return []
+    const found = new Map<string, SchemaDifference>()
+    for (const writer of this.#cases(schemas, new Set())) {
+      for (const difference of this.#accepts(reader, writer)) {
+        const key = `${difference.rule} ${difference.path}`
+        if (!found.has(key) && found.size < SCHEMA_LIMITS.differencesMax) found.set(key, difference)
+      }
+    }
+    return [...found.values()]
+  }
+
+  /** The reader's conjuncts that are not also the writer's. Undefined if the reader accepts nothing. */
+  #changedParts(reader: ExactJson, writers: readonly ExactObject[]): ExactObject[] | undefined {
+    return this.#conjuncts([reader])?.filter(
+      (part) => !writers.some((writer) => this.#equivalence.same(part, writer)),
+    )
+  }
+
+  /** `chosen` holds the `anyOf` and `oneOf` arrays from which `schemas` already includes a branch. */
+  #cases(schemas: readonly ExactObject[], chosen: ReadonlySet<ExactJson>): WriterCase[] {
+    const choice = CHOICES.flatMap((keyword) => valuesAt(schemas, keyword)).find(
+      (each) => Array.isArray(each) && !chosen.has(each),
+    )
+    if (Array.isArray(choice)) {
+      const next = new Set([...chosen, choice])
+      return choice.flatMap((branch) => {
+        const narrowed = this.#conjuncts([...schemas, branch])
+        return narrowed === undefined ? [] : this.#budget.descend(() => this.#cases(narrowed, next))
+      })
+    }
+    const allowed = TYPES.filter((type) => schemas.every((schema) => allowsType(schema, type)))
+    const [first, ...others] = schemas.flatMap((schema) => this.#enumOf(schema) ?? [])
+    if (first === undefined) {
+      const types = allowed.filter((type) => type !== 'integer' || !allowed.includes('number'))
+      return types.map((type) => ({ schemas, type, values: ALL_VALUES[type] }))
+    }
+    this.#budget.spend(first.size)
+    const common = [...first].filter(([printed]) => others.every((other) => other.has(printed)))
+    return [...Map.groupBy(common, ([, value]) => typeOf(value))]
+      .filter(([type]) => allowed.includes(type))
+      .map(([type, values]) => ({ schemas, type, values: values.map(([printed]) => printed) }))
+  }
+
+  #accepts(reader: ExactJson, writer: WriterCase): SchemaDifference[] {
+    const parts = this.#changedParts(reader, writer.schemas)
+    if (parts === undefined)
+      return jsonDifference(
+        'SCHEMA_ADDED',
+        '',
+        'the reader allows no value here, and the writer does',
+      )
+    return parts.flatMap((part) => this.#budget.descend(() => this.#partAccepts(part, writer)))
+  }
+
+  #partAccepts(reader: ExactObject, writer: WriterCase): SchemaDifference[] {
+    const { type } = writer
+    if (!allowsType(reader, type)) {
+      const isNarrowed = TYPES.some(
+        (other) =>
+          allowsType(reader, other) && writer.schemas.every((each) => allowsType(each, other)),
+      )
+      const description = `the writer allows values of type ${type}, and the reader's type is ${printExactJson(reader.get('type') ?? null)}`
+      return jsonDifference(isNarrowed ? 'TYPE_NARROWED' : 'TYPE_CHANGED', '', description)
+    }
+    const input = this.#ruleInput(reader, writer)
+    return [
+      ...this.#enumDifferences(reader, writer),
+      ...CHOICES.flatMap((keyword) =>
+        reader.has(keyword) ? this.#someBranchAccepts(listAt(reader, keyword), writer) : [],
+      ),
+      ...this.#negation(reader, writer),
+      ...unchangedKeywords(input, ['if', 'then', 'else']),
+      ...(type === 'object' ? objectDifferences(input) : []),
+      ...(type === 'array' ? arrayDifferences(input) : []),
+      ...(type === 'string' ? stringDifferences(input) : []),
+      ...(type === 'number' || type === 'integer'
+        ? numberDifferences(input, type === 'integer')
+        : []),
+    ]
+  }
+
+  #enumDifferences(reader: ExactObject, { values }: WriterCase): SchemaDifference[] {
+    const allowed = this.#enumOf(reader)
+    if (allowed === undefined) return []
+    const path = reader.has('const') ? '/const' : '/enum'
+    if (values === undefined)
+      return jsonDifference(
+        'ENUM_ARRAY_ADDED',
+        path,
+        'the reader lists the allowed values, and the writer does not',
+      )
+    this.#budget.spend(values.length)
+    const missing = values.filter((value) => !allowed.has(value))
+    return missing.length === 0
+      ? []
+      : jsonDifference(
+          'ENUM_ARRAY_NARROWED',
+          path,
+          `the reader does not allow ${missing.join(', ')}`,
+        )
+  }
+
+  #someBranchAccepts(branches: readonly ExactJson[], writer: WriterCase): SchemaDifference[] {
+    if (branches.some((branch) => this.#changedParts(branch, writer.schemas)?.length === 0))
+      return []
+    let nearest: SchemaDifference[] | undefined
+    for (const branch of branches) {
+      const found = this.#accepts(branch, writer)
+      if (found.length === 0) return []
+      const isOtherType = found.some(({ rule, path }) => path === '' && rule.startsWith('TYPE_'))
+      if (!isOtherType && found.length < (nearest?.length ?? Infinity)) nearest = found
+    }
+    const { type, values = [] } = writer
+    if (values.length > 1)
+      return values.flatMap((value) =>
+        this.#someBranchAccepts(branches, { ...writer, values: [value] }),
+      )
+    return (
+      nearest ??
+      jsonDifference(
+        'SUM_TYPE_NARROWED',
+        '',
+        `none of the reader's alternatives allows values of type ${type}`,
+      )
+    )
+  }
+
+  /** The reader may exclude only what the writer excludes, so the roles are reversed. */
+  #negation(reader: ExactObject, writer: WriterCase): SchemaDifference[] {
+    const excluded = reader.get('not')
+    if (excluded === undefined) return []
+    if (this.#conjuncts([excluded])?.some((schema) => !allowsType(schema, writer.type)) ?? true)
+      return []
+    if (
+      valuesAt(writer.schemas, 'not').some(
+        (theirs) => this.compare('', theirs, [excluded]).length === 0,
+      )
+    )
+      return []
+    return jsonDifference(
+      'NOT_TYPE_EXTENDED',
+      '/not',
+      'the reader excludes values that the writer does not exclude',
+    )
+  }
+
+  #ruleInput(reader: ExactObject, writer: WriterCase): RuleInput {
+    return {
+      reader,
+      writers: writer.schemas,
+      isLenient: this.#isLenient,
+      budget: this.#budget,
+      compare: (path, schema, writers) => this.compare(path, schema, writers),
+      conjuncts: (schemas) => this.#conjuncts(schemas) ?? [],
+      same: (a, b) => this.#equivalence.same(a, b),
+      matches: (pattern, text) => {
+        this.#budget.spend()
+        if (!this.#patterns.has(pattern)) this.#patterns.set(pattern, linearPattern(pattern))
+        return this.#patterns.get(pattern)?.matcher(text).find()
+      },
+    }
+  }
+
+  #conjuncts(schemas: readonly ExactJson[]): ExactObject[] | undefined {
+    return conjunctsOf(schemas, (schema) => {
+      this.#budget.spend()
+      return this.#refs.get(schema)
+    })
+  }
+
+  /** By printed value. */
+  #enumOf(schema: ExactObject): ReadonlyMap<string, ExactJson> | undefined {
+    if (!schema.has('const') && !schema.has('enum')) return undefined
+    const known = this.#enums.get(schema)
+    if (known !== undefined) return known
+    const byText = (values: readonly ExactJson[]): Map<string, ExactJson> =>
+      new Map(values.map((value) => [printExactJson(value, true), value]))
+    const listed = byText(listAt(schema, 'enum'))
+    const constant = [...byText(valuesAt([schema], 'const'))].filter(
+      ([text]) => !schema.has('enum') || listed.has(text),
+    )
+    const values = schema.has('const') ? new Map(constant) : listed
+    this.#enums.set(schema, values)
+    return values
+  }
+
+  /** Gives a `$ref` the identity of its target, so that a recursive schema is compared once. */
+  #dereferenced(schema: ExactJson): ExactJson {
+    const ref = schema instanceof ExactObject ? this.#refs.get(schema) : undefined
+    return ref?.ignoresSiblings && ref.targets.length === 1 ? (ref.targets[0] ?? schema) : schema
+  }
+
+  #idOf(schema: ExactJson): number {
+    const id = this.#ids.get(schema) ?? this.#ids.size
+    this.#ids.set(schema, id)
+    return id
+  }
+}
+
+const ALL_VALUES: Partial<Record<JsonType, readonly string[]>> = {
+  null: ['null'],
+  boolean: ['true', 'false'],
+}
+
+function allowsType(schema: ExactObject, type: JsonType): boolean {
+  const types = [schema.get('type') ?? type].flat()
+  return types.includes(type) || (type === 'integer' && types.includes('number'))
+}
+
+function typeOf(value: ExactJson): JsonType {
+  if (value instanceof ExactNumber)
+    return Number.isInteger(Number(value.text)) ? 'integer' : 'number'
+  if (value instanceof ExactObject) return 'object'
+  if (Array.isArray(value)) return 'array'
+  return value === null ? 'null' : typeof value === 'string' ? 'string' : 'boolean'
+}
+
+function linearPattern(pattern: string): RE2JS | undefined {
+  try {
+    return RE2JS.compile(RE2JS.translateRegExp(pattern))
+  } catch (error) {
+    if (error instanceof RE2JSException) return undefined
+    throw error
+  }
+}

@@ -1,0 +1,71 @@
+// Whether two schemas have the same constraints, following `$ref`s and ignoring annotations. Most of a new version is unchanged, and an
+// unchanged part is compatible even where inclusion could not be proved.
+
+import type { StepBudget } from '../errors.ts'
+import { type ExactJson, ExactObject, printExactJson } from '../exact-json.ts'
+import { ASSERTION_KEYWORDS, SCHEMA_MAP_KEYWORDS, SUBSCHEMA_KEYWORDS } from './keywords.ts'
+import type { ResolvedRef } from './load.ts'
+
+type Pair = readonly [ExactJson | undefined, ExactJson | undefined]
+type PairTable<T> = Map<ExactObject, Map<ExactObject, T>>
+
+export class SchemaEquivalence {
+  readonly #refs: ReadonlyMap<ExactObject, ResolvedRef>
+  readonly #budget: StepBudget
+  readonly #known: PairTable<boolean> = new Map()
+
+  constructor(refs: ReadonlyMap<ExactObject, ResolvedRef>, budget: StepBudget) {
+    this.#refs = refs
+    this.#budget = budget
+  }
+
+  /** Also for arrays of schemas, and for absent ones. */
+  same(first: ExactJson | undefined, second: ExactJson | undefined): boolean {
+    const assumed: PairTable<boolean> = new Map()
+    const pairs: Pair[] = [[first, second]]
+    for (const [a, b] of pairs) {
+      this.#budget.spend()
+      if (this.#shallow(a, b, pairs, assumed)) continue
+      if (first instanceof ExactObject && second instanceof ExactObject)
+        put(this.#known, first, second, false)
+      return false
+    }
+    for (const [a, others] of assumed) for (const b of others.keys()) put(this.#known, a, b, true)
+    return true
+  }
+
+  /** Compares one level, and adds what lies below it to `pairs`. */
+  #shallow(a: Pair[0], b: Pair[1], pairs: Pair[], assumed: PairTable<boolean>): boolean {
+    if (Array.isArray(a) && Array.isArray(b)) {
+      if (a.length === b.length) for (const [i, item] of a.entries()) pairs.push([item, b[i]])
+      return a.length === b.length
+    }
+    if (!(a instanceof ExactObject && b instanceof ExactObject)) return sameData(a, b)
+    const known = this.#known.get(a)?.get(b) ?? assumed.get(a)?.get(b)
+    if (known !== undefined) return known
+    put(assumed, a, b, true)
+    const [refA, refB] = [this.#refs.get(a), this.#refs.get(b)]
+    if (refA?.ignoresSiblings !== refB?.ignoresSiblings) return false
+    if (refA !== undefined && refB !== undefined) pairs.push([[...refA.targets], [...refB.targets]])
+    for (const keyword of new Set([...a.keys(), ...b.keys()])) {
+      const [x, y] = [a.get(keyword), b.get(keyword)]
+      if (ASSERTION_KEYWORDS.includes(keyword) && !sameData(x, y)) return false
+      if (SUBSCHEMA_KEYWORDS.includes(keyword)) pairs.push([x, y])
+      if (!SCHEMA_MAP_KEYWORDS.includes(keyword)) continue
+      if (!(x instanceof ExactObject && y instanceof ExactObject) || x.size !== y.size) return false
+      this.#budget.spend(x.size)
+      for (const [name, schema] of x) pairs.push([schema, y.get(name)])
+    }
+    return true
+  }
+}
+
+function sameData(a: ExactJson | undefined, b: ExactJson | undefined): boolean {
+  if (a === b) return true
+  if (a === undefined || b === undefined) return false
+  return printExactJson(a, true) === printExactJson(b, true)
+}
+
+function put<T>(table: PairTable<T>, a: ExactObject, b: ExactObject, value: T): void {
+  table.set(a, (table.get(a) ?? new Map<ExactObject, T>()).set(b, value))
+}

@@ -1,0 +1,24 @@
+// JSON Schema as a schema format.
+
+import { printExactJson } from '../exact-json.ts'
+import type { SchemaFormat } from '../format.ts'
+import { jsonSchemaDifferences } from './compatibility.ts'
+import { type JsonSchemaGraph, loadJsonSchema } from './load.ts'
+import { MetaSchemas } from './meta-schemas.ts'
+
+export function createJsonSchemaFormat(): SchemaFormat<JsonSchemaGraph> {
+  const metaSchemas = new MetaSchemas()
+  return {
+    parse(source, { lenient = false }) {
+      const graph = loadJsonSchema(source, lenient)
+      if (!lenient) metaSchemas.check(graph.root, source.text)
+      return graph
+    },
+    canonical: ({ root }) => ({
+      text: printExactJson(root),
+      normalized: printExactJson(root, true),
+    }),
+    differences: ({ reader, writer, policy }) =>
+      jsonSchemaDifferences(reader, writer, policy === 'LENIENT'),
+  }
+}

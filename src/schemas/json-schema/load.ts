@@ -1,0 +1,152 @@
+// Parses a JSON Schema and resolves its `$ref`s within itself and its references. Nothing is ever fetched.
+
+import { inReference, InvalidSchemaError, quoteExcerpt } from '../errors.ts'
+import { type ExactJson, ExactObject, parseExactJson } from '../exact-json.ts'
+import type { SchemaSource } from '../schema.ts'
+import { draftOf, draftOfUri, type JsonSchemaDraft } from './drafts.ts'
+import { jsonChild, pointerKeys, REF_KEYWORDS, subschemasOf } from './keywords.ts'
+
+export interface ResolvedRef {
+  readonly targets: readonly ExactJson[]
+  /** Up to draft 7, keywords beside `$ref` are ignored. */
+  readonly ignoresSiblings: boolean
+}
+
+export interface JsonSchemaGraph {
+  readonly root: ExactJson
+  readonly refs: ReadonlyMap<ExactObject, ResolvedRef>
+}
+
+/** The base URI of a schema without `$id`. */
+const ROOT_URI = 'schema:///'
+const URI_LENGTH_MAX = 2048
+
+interface Place {
+  readonly base: string
+  readonly draft: JsonSchemaDraft
+  readonly text: string
+  /** Undefined in the schema itself. */
+  readonly reference: string | undefined
+}
+
+/** With `lenient`, a `$ref` that leads nowhere accepts everything. */
+export function loadJsonSchema(source: SchemaSource, lenient: boolean): JsonSchemaGraph {
+  const resolver = new RefResolver()
+  const root = parseDocument(source.text)
+  const base = resolver.add(root, ROOT_URI, { text: source.text, reference: undefined })
+  for (const { name, text } of source.references) {
+    const document = inReference(name, () => parseDocument(text))
+    resolver.add(document, resolveUri(name, base), { text, reference: name })
+  }
+  return { root, refs: resolver.resolveAll(lenient) }
+}
+
+function parseDocument(text: string): ExactJson {
+  const root = parseExactJson(text)
+  if (root instanceof ExactObject || typeof root === 'boolean') return root
+  throw new InvalidSchemaError('a JSON Schema must be an object or a boolean', { text, offset: 0 })
+}
+
+/** Without the fragment. */
+function resolveUri(uri: string, base: string): string {
+  const [path = ''] = uri.split('#', 1)
+  const resolved = path === '' ? base : (URL.parse(path, base)?.href ?? path)
+  if (resolved.length <= URI_LENGTH_MAX) return resolved
+  throw new InvalidSchemaError(
+    `the URI ${quoteExcerpt(resolved)} has more than ${URI_LENGTH_MAX} characters`,
+  )
+}
+
+class RefResolver {
+  /** Documents and subschemas with an id, by URI; anchors by URI and fragment. */
+  readonly #byUri = new Map<string, ExactJson>()
+  readonly #byReferenceName = new Map<string, ExactJson>()
+  readonly #places = new Map<ExactObject, Place>()
+
+  /** Returns the document's base URI. */
+  add(root: ExactJson, uri: string, origin: Pick<Place, 'text' | 'reference'>): string {
+    this.#name(uri, root)
+    if (origin.reference !== undefined) this.#byReferenceName.set(origin.reference, root)
+    this.#index(root, { ...origin, base: uri, draft: draftOf(root) })
+    return this.#placeOf(root)?.base ?? uri
+  }
+
+  resolveAll(lenient: boolean): Map<ExactObject, ResolvedRef> {
+    const refs = new Map<ExactObject, ResolvedRef>()
+    for (const [schema, place] of this.#places) {
+      const targets = REF_KEYWORDS.flatMap((keyword) => {
+        const ref = schema.get(keyword)
+        if (typeof ref !== 'string') return []
+        const target = this.#target(ref, place)
+        if (target !== undefined || lenient || place.reference !== undefined)
+          return [target ?? true]
+        throw new InvalidSchemaError(
+          `${keyword} ${quoteExcerpt(ref)} is neither in the schema nor among its references; nothing is fetched`,
+          { text: place.text, offset: schema.offsetOf(keyword) },
+        )
+      })
+      if (targets.length > 0) refs.set(schema, { targets, ignoresSiblings: place.draft <= 7 })
+    }
+    return refs
+  }
+
+  #index(schema: ExactJson, outer: Place): void {
+    if (!(schema instanceof ExactObject) || this.#places.has(schema)) return
+    const id = schema.get(outer.draft === 4 ? 'id' : '$id')
+    const place = typeof id === 'string' ? { ...outer, base: resolveUri(id, outer.base) } : outer
+    this.#places.set(schema, place)
+    if (place !== outer) this.#name(place.base, schema)
+    const idAnchor = typeof id === 'string' ? id.split('#')[1] : undefined
+    for (const anchor of [idAnchor, schema.get('$anchor'), schema.get('$dynamicAnchor')]) {
+      if (typeof anchor === 'string') this.#name(`${place.base}#${anchor}`, schema)
+    }
+    for (const subschema of subschemasOf(schema)) this.#index(subschema, place)
+  }
+
+  #name(uri: string, schema: ExactJson): void {
+    if (!this.#byUri.has(uri)) this.#byUri.set(uri, schema)
+  }
+
+  #placeOf(schema: ExactJson | undefined): Place | undefined {
+    return schema instanceof ExactObject ? this.#places.get(schema) : undefined
+  }
+
+  #target(ref: string, from: Place): ExactJson | undefined {
+    const [path = '', encoded = ''] = ref.split('#')
+    const uri = resolveUri(path, from.base)
+    const document = this.#byReferenceName.get(path) ?? this.#byUri.get(uri)
+    if (document === undefined)
+      return draftOfUri(ref) === undefined ? this.#byReferenceName.get(ref) : true
+    const place = this.#placeOf(document) ?? from
+    const fragment = encoded.replace(/(?:%[\da-f]{2})+/gi, (run) =>
+      Buffer.from(run.replaceAll('%', ''), 'hex').toString(),
+    )
+    if (fragment !== '' && !fragment.startsWith('/'))
+      return this.#byUri.get(`${place.base}#${fragment}`)
+    const target = pointerKeys(fragment).reduce<ExactJson | undefined>(jsonChild, document)
+    if (!(target instanceof ExactObject)) return typeof target === 'boolean' ? target : undefined
+    // A pointer may lead into an unknown keyword, such as OpenAPI's `components`.
+    this.#index(target, place)
+    return target
+  }
+}
+
+/** The schemas that all apply where `schemas` do, through `$ref` and `allOf`. Undefined if one of them is `false`. */
+export function conjunctsOf(
+  schemas: readonly ExactJson[],
+  refOf: (schema: ExactObject) => ResolvedRef | undefined,
+): ExactObject[] | undefined {
+  const conjuncts: ExactObject[] = []
+  const all = new Set(schemas)
+  for (const schema of all) {
+    if (schema === false) return undefined
+    if (!(schema instanceof ExactObject)) continue
+    const ref = refOf(schema)
+    for (const target of ref?.targets ?? []) all.add(target)
+    if (ref?.ignoresSiblings) continue
+    conjuncts.push(schema)
+    const members = schema.get('allOf')
+    if (Array.isArray(members)) for (const member of members) all.add(member)
+  }
+  return conjuncts
+}

@@ -1,0 +1,177 @@
+// The compatibility rules for JSON objects. An object's content model is open if it allows any undeclared property, closed if it
+// allows none, and otherwise partially open.
+
+import { type ExactJson, ExactObject } from '../exact-json.ts'
+import type { SchemaDifference } from '../schema.ts'
+import { listAt, mapAt, pointerToken } from './keywords.ts'
+import { boundDifferences, jsonDifference, type RuleInput, valuesAt } from './rules.ts'
+
+export function objectDifferences(input: RuleInput): SchemaDifference[] {
+  const { reader, writers } = input
+  return [
+    ...declaredProperties(input),
+    ...undeclaredProperties(input),
+    ...requiredProperties(input),
+    ...dependencies(input),
+    ...boundDifferences(input, 'Properties'),
+    ...input.compare('/propertyNames', reader.get('propertyNames') ?? true, [
+      new ExactObject([['type', 'string']]),
+      ...valuesAt(writers, 'propertyNames'),
+    ]),
+  ]
+}
+
+const namesIn = (schemas: readonly ExactObject[], keyword: string): Set<string> =>
+  new Set(schemas.flatMap((schema) => [...mapAt(schema, keyword).keys()]))
+
+/** The subschemas of `schema` for one property. Where a pattern cannot be run, `assume` says whether to include what may apply. */
+function schemasFor(
+  input: RuleInput,
+  schema: ExactObject,
+  name: string,
+  assume: boolean,
+): ExactJson[] {
+  const declared = mapAt(schema, 'properties').get(name)
+  const found = declared === undefined ? [] : [declared]
+  let isAdditional = declared === undefined
+  for (const [pattern, subschema] of mapAt(schema, 'patternProperties')) {
+    const matches = input.matches(pattern, name)
+    if (matches ?? assume) found.push(subschema)
+    if (matches ?? !assume) isAdditional = false
+  }
+  return isAdditional ? [...found, ...valuesAt([schema], 'additionalProperties')] : found
+}
+
+function declaredProperties(input: RuleInput): SchemaDifference[] {
+  const { reader, writers } = input
+  const [read, written] = [namesIn([reader], 'properties'), namesIn(writers, 'properties')]
+  const branches = ['anyOf', 'oneOf'].flatMap((keyword) => listAt(reader, keyword))
+  const evaluated = reader.has('unevaluatedProperties')
+    ? namesIn(input.conjuncts([reader, ...branches]), 'properties')
+    : read
+  return [...new Set([...read, ...written])].flatMap((name) => {
+    input.budget.spend(writers.length)
+    const path = `/properties/${pointerToken(name)}`
+    const ours = schemasFor(input, reader, name, true)
+    if (ours.length === 0 && !evaluated.has(name))
+      ours.push(...valuesAt([reader], 'unevaluatedProperties'))
+    const theirs = writers.flatMap((writer) => schemasFor(input, writer, name, false))
+    if (theirs.length === 0) theirs.push(...valuesAt(writers, 'unevaluatedProperties'))
+    const found = ours.flatMap((schema) => input.compare(path, schema, theirs))
+    const [first] = found
+    if (first === undefined || (read.has(name) && written.has(name))) return found
+    if (!read.has(name)) {
+      return ours.includes(false)
+        ? jsonDifference(
+            'PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL',
+            path,
+            'the writer has this property, and the reader allows no undeclared ones',
+          )
+        : jsonDifference(
+            'PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL',
+            path,
+            first.description,
+          )
+    }
+    if (!theirs.every((schema) => schema === true || input.same(schema, new ExactObject()))) {
+      return jsonDifference(
+        'PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL',
+        path,
+        first.description,
+      )
+    }
+    if (input.isLenient) return []
+    return jsonDifference(
+      'PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL',
+      path,
+      'the writer allows any value for this undeclared property, and the reader restricts it; ' +
+        'use "additionalProperties": false, or the compatibility policy LENIENT',
+    )
+  })
+}
+
+/** Patterns correspond by their text; different patterns are assumed to overlap. */
+function undeclaredProperties(input: RuleInput): SchemaDifference[] {
+  const { reader, writers } = input
+  const restKeyword = reader.has('additionalProperties')
+    ? 'additionalProperties'
+    : 'unevaluatedProperties'
+  const rest = reader.get(restKeyword) ?? true
+  const additional = valuesAt(writers, 'additionalProperties')
+  const writtenRest =
+    additional.length > 0 ? additional : valuesAt(writers, 'unevaluatedProperties')
+  const read = mapAt(reader, 'patternProperties')
+  const written = writers.flatMap((writer) => [...mapAt(writer, 'patternProperties')])
+  const pathOf = (pattern: string): string => `/patternProperties/${pointerToken(pattern)}`
+  const patterns = [...read].flatMap(([pattern, schema]) => {
+    input.budget.spend(written.length)
+    const same = written.filter(([other]) => other === pattern).map(([, theirs]) => theirs)
+    const alternatives =
+      same.length > 0 ? [same] : [writtenRest, ...written.map(([, theirs]) => [theirs])]
+    return alternatives.flatMap((theirs) => input.compare(pathOf(pattern), schema, theirs))
+  })
+  const dropped = written.flatMap(([pattern, theirs]) =>
+    read.has(pattern) ? [] : input.compare(pathOf(pattern), rest, [theirs]),
+  )
+  const [first] = input.compare('', rest, writtenRest)
+  if (first === undefined) return [...patterns, ...dropped]
+  const narrowed =
+    rest === false
+      ? jsonDifference(
+          'ADDITIONAL_PROPERTIES_REMOVED',
+          `/${restKeyword}`,
+          'the writer allows undeclared properties, and the reader does not',
+        )
+      : jsonDifference(
+          'ADDITIONAL_PROPERTIES_NARROWED',
+          `/${restKeyword}${first.path}`,
+          first.description,
+        )
+  return [...patterns, ...dropped, ...narrowed]
+}
+
+/** As in Confluent's registry, a property with a default may become required. */
+function requiredProperties(input: RuleInput): SchemaDifference[] {
+  const written = new Set(input.writers.flatMap((writer) => listAt(writer, 'required')))
+  return listAt(input.reader, 'required').flatMap((name) => {
+    if (typeof name !== 'string' || written.has(name)) return []
+    const property = mapAt(input.reader, 'properties').get(name) ?? true
+    if (input.conjuncts([property]).some((schema) => schema.has('default'))) return []
+    const description =
+      'the reader requires this property and has no default for it, and the writer may omit it'
+    return jsonDifference(
+      'REQUIRED_ATTRIBUTE_ADDED',
+      `/properties/${pointerToken(name)}`,
+      description,
+    )
+  })
+}
+
+const DEPENDENCY_KEYWORDS = ['dependencies', 'dependentRequired', 'dependentSchemas']
+
+function dependencies(input: RuleInput): SchemaDifference[] {
+  const { reader, writers } = input
+  const required = new Set(writers.flatMap((writer) => listAt(writer, 'required')))
+  return DEPENDENCY_KEYWORDS.flatMap((keyword) =>
+    [...mapAt(reader, keyword)].flatMap(([name, dependency]) => {
+      input.budget.spend(writers.length)
+      const path = `/${keyword}/${pointerToken(name)}`
+      const theirs = writers
+        .flatMap((writer) => DEPENDENCY_KEYWORDS.map((each) => mapAt(writer, each).get(name)))
+        .filter((each) => each !== undefined)
+      if (!Array.isArray(dependency)) {
+        const schemas = theirs.filter((each) => !Array.isArray(each))
+        return input.compare(path, dependency, [new ExactObject([['type', 'object']]), ...schemas])
+      }
+      const implied = new Set(theirs.flat())
+      const missing = dependency.filter((other) => !implied.has(other) && !required.has(other))
+      if (missing.length === 0) return []
+      const rule = theirs.length === 0 ? 'DEPENDENCY_ARRAY_ADDED' : 'DEPENDENCY_ARRAY_EXTENDED'
+      return jsonDifference(
+        rule,
+        path,
+        `with this property the reader requires ${missing.join(', ')}, and the writer does not`,
+      )
+    }),
+  )
+}

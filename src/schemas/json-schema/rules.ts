@@ -1,0 +1,132 @@
+// What the rules for each JSON type have in common, and the rules for strings and numbers.
+
+import type { StepBudget } from '../errors.ts'
+import { type ExactJson, ExactNumber, type ExactObject } from '../exact-json.ts'
+import type { SchemaDifference } from '../schema.ts'
+
+/** One of the reader's schemas, and the writer's schemas that all apply to the same value. */
+export interface RuleInput {
+  readonly reader: ExactObject
+  readonly writers: readonly ExactObject[]
+  readonly isLenient: boolean
+  readonly budget: StepBudget
+  /** Why `reader` does not accept every value that satisfies all `writers`. `path` prefixes the results. */
+  compare(path: string, reader: ExactJson, writers: readonly ExactJson[]): SchemaDifference[]
+  conjuncts(schemas: readonly ExactJson[]): readonly ExactObject[]
+  same(a: ExactJson | undefined, b: ExactJson | undefined): boolean
+  /** Undefined if the pattern needs backtracking. */
+  matches(pattern: string, text: string): boolean | undefined
+}
+
+export function jsonDifference(
+  rule: string,
+  path: string,
+  description: string,
+): SchemaDifference[] {
+  return [{ rule, path, description }]
+}
+
+export function ruleName(keyword: string, change: string): string {
+  return `${keyword.replace(/[A-Z]/g, '_$&').toUpperCase()}_${change}`
+}
+
+export function valuesAt(schemas: readonly ExactObject[], keyword: string): ExactJson[] {
+  return schemas.map((schema) => schema.get(keyword)).filter((value) => value !== undefined)
+}
+
+interface Bound {
+  readonly keyword: string
+  readonly limit: ExactNumber
+  readonly isExclusive: boolean
+}
+
+function boundsOf(schema: ExactObject, keyword: string): Bound[] {
+  const exclusiveKeyword = `exclusiveM${keyword.slice(1)}`
+  const [inclusive, exclusive] = [schema.get(keyword), schema.get(exclusiveKeyword)]
+  const bounds: Bound[] = []
+  // In draft 4, exclusiveMinimum is a boolean that modifies minimum.
+  if (inclusive instanceof ExactNumber)
+    bounds.push({ keyword, limit: inclusive, isExclusive: exclusive === true })
+  if (exclusive instanceof ExactNumber)
+    bounds.push({ keyword: exclusiveKeyword, limit: exclusive, isExclusive: true })
+  return bounds
+}
+
+const numeric = ({ text }: ExactNumber): number | bigint =>
+  /^-?\d{1,40}$/.test(text) ? BigInt(text) : Number(text)
+
+/** For `minLength` and `maxLength`, `suffix` is `Length`; for `minimum` and `maximum` it is `imum`. */
+export function boundDifferences(
+  { reader, writers }: RuleInput,
+  suffix: string,
+): SchemaDifference[] {
+  return (['min', 'max'] as const).flatMap((side) => {
+    const written = writers.flatMap((writer) => boundsOf(writer, side + suffix))
+    return boundsOf(reader, side + suffix).flatMap(({ keyword, limit, isExclusive }) => {
+      const read = numeric(limit)
+      if (side === 'min' && suffix !== 'imum' && read <= 0) return []
+      const isImplied = written.some((bound) => {
+        const [low, high] =
+          side === 'min' ? [read, numeric(bound.limit)] : [numeric(bound.limit), read]
+        return isExclusive && !bound.isExclusive ? low < high : low <= high
+      })
+      if (isImplied) return []
+      const change = written.length === 0 ? 'ADDED' : side === 'min' ? 'INCREASED' : 'DECREASED'
+      const theirs =
+        written[0] === undefined
+          ? 'no such limit'
+          : `${written[0].keyword} ${written[0].limit.text}`
+      return jsonDifference(
+        ruleName(keyword, change),
+        `/${keyword}`,
+        `the reader has ${keyword} ${limit.text}, and the writer has ${theirs}`,
+      )
+    })
+  })
+}
+
+/** For keywords whose inclusion cannot be decided: one of the writer's schemas must have the reader's values for all of them. */
+export function unchangedKeywords(
+  input: RuleInput,
+  keywords: readonly [string, ...string[]],
+): SchemaDifference[] {
+  const { reader, writers } = input
+  const [keyword] = keywords
+  if (!reader.has(keyword)) return []
+  if (
+    writers.some((writer) =>
+      keywords.every((each) => input.same(reader.get(each), writer.get(each))),
+    )
+  )
+    return []
+  const change = writers.some((writer) => writer.has(keyword)) ? 'CHANGED' : 'ADDED'
+  const description = `the reader has a constraint (${keywords.join(', ')}) that the writer does not have in the same form`
+  return jsonDifference(ruleName(keyword, change), `/${keyword}`, description)
+}
+
+export function stringDifferences(input: RuleInput): SchemaDifference[] {
+  return [...boundDifferences(input, 'Length'), ...unchangedKeywords(input, ['pattern'])]
+}
+
+export function numberDifferences(input: RuleInput, isInteger: boolean): SchemaDifference[] {
+  const bounds = boundDifferences(input, 'imum')
+  const step = input.reader.get('multipleOf')
+  if (!(step instanceof ExactNumber)) return bounds
+  const written = valuesAt(input.writers, 'multipleOf').filter(
+    (value) => value instanceof ExactNumber,
+  )
+  const isImplied = [...written.map(({ text }) => Number(text)), ...(isInteger ? [1] : [])].some(
+    // Rounding absorbs binary fractions: 0.3 / 0.1 is not exactly 3.
+    (multiple) => Number.isInteger(Number((multiple / Number(step.text)).toPrecision(15))),
+  )
+  if (isImplied) return bounds
+  const rule = ruleName('multipleOf', written.length === 0 ? 'ADDED' : 'CHANGED')
+  return [
+    ...bounds,
+    ...jsonDifference(
+      rule,
+      '/multipleOf',
+      `the reader accepts only multiples of ${step.text}, and the writer allows others`,
+    ),
+  ]
+}

@@ -1,0 +1,214 @@
+// Whether a reader's Protobuf schema can read a writer's records. Messages correspond by name and fields by number. The rule names are
+// those that Confluent's registry reports.
+
+import type { DescField } from '@bufbuild/protobuf'
+import {
+  type DescriptorProto,
+  FeatureSet_FieldPresence as FieldPresence,
+  type FieldDescriptorProto,
+  FieldDescriptorProto_Label as Label,
+  FieldDescriptorProto_Type as FieldType,
+} from '@bufbuild/protobuf/wkt'
+import { StepBudget } from '../errors.ts'
+import type { SchemaDifference } from '../schema.ts'
+import { declaredOneof, protoScopes } from './file.ts'
+import type { ProtoSchema } from './load.ts'
+
+/** Types of one group read each other's bytes. Each other type is alone in its group. */
+const WIRE_GROUPS: readonly (readonly FieldType[])[] = [
+  [
+    FieldType.INT32,
+    FieldType.INT64,
+    FieldType.UINT32,
+    FieldType.UINT64,
+    FieldType.BOOL,
+    FieldType.ENUM,
+  ],
+  [FieldType.SINT32, FieldType.SINT64],
+  [FieldType.FIXED32, FieldType.SFIXED32],
+  [FieldType.FIXED64, FieldType.SFIXED64],
+  [FieldType.STRING, FieldType.BYTES],
+]
+
+export function protobufDifferences(reader: ProtoSchema, writer: ProtoSchema): SchemaDifference[] {
+  return new Comparison(reader, writer).run()
+}
+
+type Field = FieldDescriptorProto
+
+class Comparison {
+  readonly #reader: ProtoSchema
+  readonly #writer: ProtoSchema
+  readonly #budget = new StepBudget()
+  readonly #differences: SchemaDifference[] = []
+  /** Full names of the messages to compare: the writer's own, and imported ones that fields lead to. */
+  readonly #names = new Set<string>()
+  /** The fields of both schemas with their edition features resolved. */
+  readonly #resolved = new Map<Field, DescField>()
+
+  constructor(reader: ProtoSchema, writer: ProtoSchema) {
+    this.#reader = reader
+    this.#writer = writer
+    for (const type of [...reader.registry, ...writer.registry]) {
+      if (type.kind === 'message')
+        for (const field of type.fields) this.#resolved.set(field.proto, field)
+    }
+  }
+
+  run(): SchemaDifference[] {
+    const [read, written] = [this.#reader.file.proto, this.#writer.file.proto]
+    if (read.package !== written.package) {
+      const description = `the reader's package is "${read.package}", and the writer's is "${written.package}"`
+      return [{ rule: 'PACKAGE_CHANGED', path: '(package)', description }]
+    }
+    for (const { name, message } of protoScopes(written)) {
+      if (message !== undefined && !message.options?.mapEntry) this.#names.add(name)
+    }
+    for (const name of this.#names) {
+      const [reader, writer] = [messageNamed(this.#reader, name), messageNamed(this.#writer, name)]
+      if (reader !== undefined && writer !== undefined) this.#message(name.slice(1), reader, writer)
+      else this.#report('MESSAGE_REMOVED', name.slice(1), 'the reader does not have this message')
+    }
+    return this.#differences
+  }
+
+  #message(path: string, reader: DescriptorProto, writer: DescriptorProto): void {
+    this.#budget.spend(reader.field.length + writer.field.length)
+    const read = new Map(reader.field.map((field) => [field.number, field]))
+    const written = new Map(writer.field.map((field) => [field.number, field]))
+    for (const field of reader.field) {
+      const other = written.get(field.number)
+      const at = `${path}.${field.name}`
+      if (this.#isRequired(field) && !this.#isRequired(other)) {
+        this.#report(
+          'REQUIRED_FIELD_ADDED',
+          at,
+          `the reader requires field ${field.number}, and the writer may omit it`,
+        )
+      }
+      if (other !== undefined) this.#field(at, field, other)
+    }
+    const readerOneofs = new Set(reader.field.map((field) => oneofName(reader, field)))
+    for (const field of writer.field) {
+      const other = read.get(field.number)
+      const at = `${path}.${field.name}`
+      if (this.#isRequired(field) && !this.#isRequired(other)) {
+        this.#report(
+          'REQUIRED_FIELD_REMOVED',
+          at,
+          `the writer requires field ${field.number}, and the reader does not`,
+        )
+      }
+      const oneof = oneofName(writer, field)
+      if (
+        oneof !== undefined &&
+        readerOneofs.has(oneof) &&
+        (other && oneofName(reader, other)) !== oneof
+      ) {
+        this.#report(
+          'ONEOF_FIELD_REMOVED',
+          at,
+          `the reader's oneof ${oneof} does not have field ${field.number}`,
+        )
+      }
+    }
+    this.#movesIntoOneofs(path, reader, writer, written)
+  }
+
+  /** A reader keeps one field of a oneof, so it loses data if the writer can set two of them. */
+  #movesIntoOneofs(
+    path: string,
+    reader: DescriptorProto,
+    writer: DescriptorProto,
+    written: ReadonlyMap<number, Field>,
+  ): void {
+    const writerOneofs = new Set(writer.field.map((field) => oneofName(writer, field)))
+    for (const [oneof, fields] of Map.groupBy(reader.field, (field) => oneofName(reader, field))) {
+      const before = fields.flatMap(({ number }) => written.get(number) ?? [])
+      const independent = new Set(before.map((field) => oneofName(writer, field) ?? field))
+      if (oneof === undefined || independent.size < 2) continue
+      const moved = before
+        .filter((field) => oneofName(writer, field) !== oneof)
+        .map(({ name }) => name)
+      this.#report(
+        writerOneofs.has(oneof)
+          ? 'FIELD_MOVED_TO_EXISTING_ONEOF'
+          : 'MULTIPLE_FIELDS_MOVED_TO_ONEOF',
+        `${path}.${oneof}`,
+        `the writer has ${moved.join(', ')} outside this oneof, and can set several of its fields at once`,
+      )
+    }
+  }
+
+  #field(path: string, reader: Field, writer: Field): void {
+    const mismatch = (rule: string): void =>
+      this.#report(
+        rule,
+        path,
+        `field ${reader.number} is ${describe(reader)} for the reader and ${describe(writer)} for the writer`,
+      )
+    if (isMessage(reader) || isMessage(writer)) {
+      const [read, written] = [
+        messageNamed(this.#reader, reader.typeName),
+        messageNamed(this.#writer, writer.typeName),
+      ]
+      if (
+        isMessage(reader) !== isMessage(writer) ||
+        this.#isDelimited(reader) !== this.#isDelimited(writer)
+      )
+        mismatch('FIELD_KIND_CHANGED')
+      // An entry's name follows its field's name, which may change.
+      else if (read?.options?.mapEntry && written?.options?.mapEntry) {
+        this.#budget.descend(() => this.#message(path, read, written))
+      } else if (reader.typeName === writer.typeName) this.#names.add(writer.typeName)
+      else if (read?.options?.mapEntry || written?.options?.mapEntry) mismatch('FIELD_KIND_CHANGED')
+      else mismatch('FIELD_NAMED_TYPE_CHANGED')
+    } else if (wireGroup(reader) !== wireGroup(writer)) mismatch('FIELD_SCALAR_KIND_CHANGED')
+    else if (reader.type !== FieldType.STRING && reader.type !== FieldType.BYTES) {
+      // Repeated numbers may be packed, which a singular field cannot read.
+      if ((reader.label === Label.REPEATED) !== (writer.label === Label.REPEATED))
+        mismatch('FIELD_NUMERIC_LABEL_CHANGED')
+    }
+  }
+
+  #isRequired(field: Field | undefined): boolean {
+    return (
+      field !== undefined && this.#resolved.get(field)?.presence === FieldPresence.LEGACY_REQUIRED
+    )
+  }
+
+  #isDelimited(field: Field): boolean {
+    const resolved = this.#resolved.get(field)
+    return (
+      resolved !== undefined &&
+      'delimitedEncoding' in resolved &&
+      resolved.delimitedEncoding === true
+    )
+  }
+
+  #report(rule: string, path: string, description: string): void {
+    this.#differences.push({ rule, path, description })
+  }
+}
+
+function messageNamed(schema: ProtoSchema, fullName: string): DescriptorProto | undefined {
+  const symbol = schema.symbols.get(fullName)
+  return symbol?.kind === 'message' ? symbol.message : undefined
+}
+
+function oneofName(message: DescriptorProto, field: Field): string | undefined {
+  return message.oneofDecl[declaredOneof(field) ?? -1]?.name
+}
+
+function isMessage({ type }: Field): boolean {
+  return type === FieldType.MESSAGE || type === FieldType.GROUP
+}
+
+function wireGroup({ type }: Field): FieldType {
+  return WIRE_GROUPS.find((group) => group.includes(type))?.[0] ?? type
+}
+
+function describe(field: Field): string {
+  const type = field.typeName === '' ? FieldType[field.type].toLowerCase() : field.typeName.slice(1)
+  return field.label === Label.REPEATED ? `repeated ${type}` : type
+}

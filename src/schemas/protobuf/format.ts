@@ -1,0 +1,27 @@
+// Protobuf as a schema format.
+
+import { toBinary } from '@bufbuild/protobuf'
+import { type FileDescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
+import type { SchemaFormat } from '../format.ts'
+import { protobufDifferences } from './compatibility.ts'
+import { loadProtobuf, type ProtoSchema } from './load.ts'
+import { printProtoFile } from './print.ts'
+
+export const protobufFormat: SchemaFormat<ProtoSchema> = {
+  parse: loadProtobuf,
+  canonical: ({ file }) => ({
+    text: printProtoFile(file, false),
+    normalized: printProtoFile(file, true),
+  }),
+  differences: ({ reader, writer }) => protobufDifferences(reader, writer),
+  render: ({ file }, format, fileName) =>
+    format === 'serialized' ? serialized(file.proto, fileName) : undefined,
+}
+
+function serialized(proto: FileDescriptorProto, name: string): string {
+  const named: Omit<FileDescriptorProto, 'syntax'> & { syntax?: string } = { ...proto, name }
+  // protoc leaves the syntax of a proto2 file unset.
+  if (named.syntax === 'proto2') delete named.syntax
+  const bytes = toBinary(FileDescriptorProtoSchema, named as FileDescriptorProto)
+  return Buffer.from(bytes).toString('base64')
+}

@@ -1,0 +1,125 @@
+// Loads a Protobuf schema, given as text or as a base64 descriptor, with everything that it imports.
+
+import { create, createFileRegistry, type FileRegistry, fromBinary } from '@bufbuild/protobuf'
+import {
+  type FileDescriptorProto,
+  FileDescriptorProtoSchema,
+  FileDescriptorSetSchema,
+} from '@bufbuild/protobuf/wkt'
+import { inReference, InvalidSchemaError, quoteExcerpt } from '../errors.ts'
+import type { SchemaParseOptions, SchemaSource } from '../schema.ts'
+import { builtInProtoFile } from './built-ins.ts'
+import { ProtoFile } from './file.ts'
+import { interpretOptions, isCustomOption, recoverOptions } from './interpret.ts'
+import { linkProtoFile, ProtoSymbols } from './link.ts'
+import { parseProtoText } from './parse.ts'
+import { printProtoFile } from './print.ts'
+import { validateProtoFile } from './validate.ts'
+
+export interface ProtoSchema {
+  readonly file: ProtoFile
+  readonly symbols: ProtoSymbols
+  /** The file and its imports as the library's reflection types. */
+  readonly registry: FileRegistry
+}
+
+const ROOT_NAME = '(schema)'
+
+export function loadProtobuf(source: SchemaSource, options: SchemaParseOptions = {}): ProtoSchema {
+  const loader = new ProtoLoader(source)
+  const file = loader.load(ROOT_NAME, source.text, options.lenient ?? false)
+  return { file, symbols: loader.symbols, registry: loader.registry() }
+}
+
+class ProtoLoader {
+  readonly symbols = new ProtoSymbols()
+  readonly #references: ReadonlyMap<string, string>
+  /** In dependency order. */
+  readonly #files = new Map<string, ProtoFile>()
+  readonly #loading = new Set<string>()
+
+  constructor(source: SchemaSource) {
+    this.#references = new Map(source.references.map(({ name, text }) => [name, text]))
+  }
+
+  load(name: string, text: string, lenient: boolean): ProtoFile {
+    this.#loading.add(name)
+    const file = parseProtoText(name, this.#descriptorAsText(name, text) ?? text)
+    const { symbols } = this
+    const visible = new Set([file])
+    for (const imported of this.#imports(file)) visible.add(imported)
+    for (const each of visible) {
+      const { dependency, publicDependency } = each.proto
+      for (const i of publicDependency) visible.add(this.#import(each, dependency[i] ?? ''))
+    }
+    symbols.declare(file)
+    linkProtoFile(file, symbols, visible)
+    interpretOptions(file, { symbols, lenient })
+    validateProtoFile(file, symbols, lenient)
+    this.#files.set(name, file)
+    // The custom options of an imported file affect nothing that the registry returns or decodes.
+    if (name === ROOT_NAME && [...file.options.values()].flat().some(isCustomOption)) {
+      interpretOptions(file, { symbols, lenient, registry: this.registry() })
+    }
+    return file
+  }
+
+  registry(...more: FileDescriptorProto[]): FileRegistry {
+    const file = [...[...this.#files.values()].map(({ proto }) => proto), ...more]
+    return refusedByLibrary(() => createFileRegistry(create(FileDescriptorSetSchema, { file })))
+  }
+
+  #imports(file: ProtoFile): ProtoFile[] {
+    const { dependency, optionDependency } = file.proto
+    return [...dependency, ...optionDependency].map((path) => this.#import(file, path))
+  }
+
+  #import(importer: ProtoFile, path: string): ProtoFile {
+    const loaded = this.#files.get(path)
+    if (loaded !== undefined) return loaded
+    if (this.#loading.has(path)) importer.fail(`${quoteExcerpt(path)} imports itself`, path)
+    const content = this.#references.get(path) ?? builtInProtoFile(path)
+    if (content === undefined) {
+      return importer.fail(
+        `the import ${quoteExcerpt(path)} is not built in; add a reference with this name`,
+        path,
+      )
+    }
+    return inReference(path, () => {
+      if (typeof content === 'string') return this.load(path, content, true)
+      const file = new ProtoFile(content)
+      this.#imports(file)
+      this.symbols.declare(file)
+      this.#files.set(path, file)
+      return file
+    })
+  }
+
+  /** A descriptor is printed and parsed again, so that it is validated like text and equals the text that is stored. */
+  #descriptorAsText(name: string, text: string): string | undefined {
+    // Text that declares anything has a semicolon or a brace.
+    if (!/^[A-Za-z0-9+/]+={0,2}$/.test(text.trim())) return undefined
+    const proto = refusedByLibrary(
+      () => fromBinary(FileDescriptorProtoSchema, Buffer.from(text, 'base64')),
+      'line 1: neither .proto text nor a base64 FileDescriptorProto: ',
+    )
+    proto.name = name
+    const file = new ProtoFile(proto)
+    this.#imports(file)
+    const registry = this.registry(proto)
+    return refusedByLibrary(() => {
+      recoverOptions(file, registry)
+      return printProtoFile(file, false)
+    })
+  }
+}
+
+/** The library reports bad input with plain Errors. */
+function refusedByLibrary<T>(work: () => T, prefix = 'invalid descriptor: '): T {
+  try {
+    return work()
+  } catch (error) {
+    if (!(error instanceof Error)) throw error
+    throw new InvalidSchemaError(prefix + error.message)
+  }
+}

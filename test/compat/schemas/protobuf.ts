@@ -1,0 +1,99 @@
+// Compares our descriptors with protoc's, for text that we parse and for text that we print.
+
+import assert from 'node:assert/strict'
+import { existsSync, globSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import path from 'node:path'
+import { createFileRegistry, fromBinary, toBinary, toJson } from '@bufbuild/protobuf'
+import {
+  type FileDescriptorProto,
+  FileDescriptorProtoSchema,
+  FileDescriptorSetSchema,
+  MethodOptionsSchema,
+} from '@bufbuild/protobuf/wkt'
+import { runOk } from '../../../src/chaos/processes/process.ts'
+import { builtInProtoFile } from '../../../src/schemas/protobuf/built-ins.ts'
+import { protobufFormat } from '../../../src/schemas/protobuf/format.ts'
+import { SAMPLE_PROTOS } from '../../../src/schemas/testing/sample-protos.ts'
+import { cacheDirectory } from '../install.ts'
+
+const PACKAGES = ['grpcio-tools==1.86.0', 'googleapis-common-protos==1.76.0']
+
+/** Throws at the first difference, and otherwise returns a summary. */
+export async function compareWithProtoc(directory: string): Promise<string> {
+  const packages = await installProtoc()
+  const texts = new Map(Object.entries(SAMPLE_PROTOS))
+  for (const root of [packages, path.join(packages, 'grpc_tools/_proto')]) {
+    for (const name of globSync('google/**/*.proto', { cwd: root })) {
+      // The package has this file twice, under two names.
+      if (!name.endsWith('operations_proto.proto'))
+        texts.set(name, readFileSync(path.join(root, name), 'utf8'))
+    }
+  }
+  const references = [...texts].map(([name, text]) => ({ name, text }))
+  const parse = (text: string) => protobufFormat.parse({ type: 'PROTOBUF', text, references }, {})
+  const canonical = (text: string) => protobufFormat.canonical(parse(text))
+  const compiled = await protoc(packages, path.join(directory, 'original'), texts)
+  const registry = createFileRegistry(compiled)
+  const asJson = (file: FileDescriptorProto): unknown =>
+    toJson(FileDescriptorProtoSchema, file, { registry })
+  const ours = (name: string, text: string): FileDescriptorProto => {
+    const base64 = protobufFormat.render?.(parse(text), 'serialized', name) ?? ''
+    return fromBinary(FileDescriptorProtoSchema, Buffer.from(base64, 'base64'))
+  }
+  const printed = new Map<string, string>()
+  for (const theirs of compiled.file) {
+    const { name } = theirs
+    const text = texts.get(name) ?? ''
+    // protoc gives a method with an empty body an empty options message.
+    for (const method of theirs.service.flatMap((service) => service.method)) {
+      if (
+        method.options !== undefined &&
+        toBinary(MethodOptionsSchema, method.options).length === 0
+      )
+        delete method.options
+    }
+    assert.deepEqual(asJson(ours(name, text)), asJson(theirs))
+    const base64 = Buffer.from(toBinary(FileDescriptorProtoSchema, theirs)).toString('base64')
+    printed.set(name, canonical(base64).text)
+    const builtIn = builtInProtoFile(name)
+    if (typeof builtIn === 'string') {
+      const { messageType, enumType } = ours(name, builtIn)
+      assert.deepEqual(asJson({ ...theirs, messageType, enumType }), asJson(theirs))
+    }
+  }
+  // Printing groups fields by oneof and imports by kind, so the second comparison is of normalized text.
+  for (const again of (await protoc(packages, path.join(directory, 'printed'), printed)).file) {
+    const base64 = Buffer.from(toBinary(FileDescriptorProtoSchema, again)).toString('base64')
+    assert.equal(canonical(base64).normalized, canonical(printed.get(again.name) ?? '').normalized)
+  }
+  return `protobuf: ${compiled.file.length} files, 0 differences`
+}
+
+async function installProtoc(): Promise<string> {
+  const target = path.join(cacheDirectory, PACKAGES.join('-').replaceAll('==', '-'))
+  if (existsSync(target)) return target
+  const staging = `${target}.${process.pid}`
+  await runOk('python3', ['-m', 'pip', 'install', '--quiet', '--target', staging, ...PACKAGES], {
+    timeoutMs: 240_000,
+  })
+  renameSync(staging, target)
+  return target
+}
+
+async function protoc(packages: string, root: string, texts: ReadonlyMap<string, string>) {
+  for (const [name, text] of texts) {
+    mkdirSync(path.dirname(path.join(root, name)), { recursive: true })
+    writeFileSync(path.join(root, name), text)
+  }
+  const output = path.join(root, 'descriptors')
+  const flags = [
+    `-I${root}`,
+    '--retain_options',
+    '--include_imports',
+    `--descriptor_set_out=${output}`,
+  ]
+  await runOk('python3', ['-m', 'grpc_tools.protoc', ...flags, ...texts.keys()], {
+    env: { PYTHONPATH: packages },
+  })
+  return fromBinary(FileDescriptorSetSchema, readFileSync(output))
+}
