@@ -8,6 +8,7 @@ import {
 } from '../env/http.ts'
 import type { SeriesFilter } from '../base/metrics/text-format.ts'
 import type { Logger } from '../env/env.ts'
+import type { RegistryService } from '../registry/registry-service.ts'
 import { allowsOnCluster, type Asker, type Authorizer, quietly } from '../security/authorizer.ts'
 import { ANONYMOUS } from '../security/principal.ts'
 import { AclOperation } from '../security/rights.ts'
@@ -15,7 +16,7 @@ import type { Router } from './api/router.ts'
 import type { Here } from './api/here.ts'
 import { type NodeQuotas, QuotaMeter } from './api/quota-meter.ts'
 import { seriesFilter } from './api/visible.ts'
-import { API_PATH, CONSOLE_HEADER, SESSION_PATH } from './api-path.ts'
+import { API_PATH, CONSOLE_HEADER, REGISTRY_PATH, SESSION_PATH } from './api-path.ts'
 import type { Callers, KnownCaller } from './callers/callers.ts'
 import { HTTP_LISTENER, viaOf } from './callers/shown.ts'
 import { CallerVisit } from './callers/visit.ts'
@@ -24,12 +25,15 @@ import { answerConsole, type ConsoleFiles } from './console-files.ts'
 import { errorResponse, ApiError, errorAnswer } from './errors.ts'
 import { answerHealth, type ReadyWhen } from './health.ts'
 import { METRICS_PATH } from './metrics-page.ts'
+import { answerRegistryHttp, asRegistryResponse } from './registry-http.ts'
 import { encryptedConsole, type Guard, refuse } from './request-guard.ts'
 
 export interface HttpApi {
   readonly readiness: (when?: ReadyWhen) => Readiness
   /** Undefined while the node does not know its cluster. */
   readonly here: () => Promise<Here> | undefined
+  /** Undefined while the node does not serve. */
+  readonly registry?: () => Pick<RegistryService, 'answer'> | undefined
   /** Answers METRICS_PATH. */
   readonly metrics: (request: HttpRequest, shows?: SeriesFilter) => HttpResponse
   /** Of the web console, read with the first request for one. Absent: there is no console. */
@@ -56,20 +60,48 @@ export function httpApi(api: HttpApi): AnswerHttp {
   // Schemas and handlers take memory that a node which nobody asks can do without.
   const load = () => (router ??= loadRouter(api))
   return async (request) => {
+    if (isRegistryPath(request.path)) {
+      const path = request.path.slice(REGISTRY_PATH.length)
+      return answerRegistry({ ...request, path }, api, api.guard)
+    }
     try {
       return await answer(request, api, load)
     } catch (error) {
-      if (error instanceof ApiError) return errorResponse(error)
-      const { method, path } = request
-      const cause = error instanceof Error ? (error.stack ?? error.message) : String(error)
-      api.log.error('an HTTP request failed unexpectedly; please report this', {
-        method,
-        path,
-        cause,
-      })
-      return errorAnswer(500, 'INTERNAL', "internal error; see the node's log")
+      return errorResponse(asApiError(error, request, api))
     }
   }
+}
+
+export const isRegistryPath = (path: string): boolean =>
+  path === REGISTRY_PATH || path.startsWith(`${REGISTRY_PATH}/`)
+
+/** For the registry's own port. It is a port for clients, which come from anywhere, and under names such as that of a load balancer. */
+export function registryPortApi(api: HttpApi): AnswerHttp {
+  const guard: Guard = { ...api.guard, access: 'all', anyName: true }
+  return (request) => answerRegistry(request, api, guard)
+}
+
+async function answerRegistry(
+  request: HttpRequest,
+  api: HttpApi,
+  guard: Guard,
+): Promise<HttpResponse> {
+  try {
+    if (request.crowded) throw tooManyConnections()
+    if (api.httpsOnly === true && request.encrypted !== true) throw httpsRequired()
+    const authenticate = async () => askerOf(request, await known(request, api))
+    const parts = { registry: api.registry?.(), quotas: api.quotas?.(), guard, authenticate }
+    return await answerRegistryHttp(request, parts)
+  } catch (error) {
+    return asRegistryResponse(asApiError(error, request, api))
+  }
+}
+
+function asApiError(error: unknown, { method, path }: HttpRequest, { log }: HttpApi): ApiError {
+  if (error instanceof ApiError) return error
+  const cause = error instanceof Error ? (error.stack ?? error.message) : String(error)
+  log.error('an HTTP request failed unexpectedly; please report this', { method, path, cause })
+  return new ApiError('INTERNAL', "internal error; see the node's log")
 }
 
 async function answer(
@@ -79,7 +111,7 @@ async function answer(
 ): Promise<HttpResponse> {
   const health = answerHealth(request, api.readiness)
   if (health !== undefined) return health
-  if (request.crowded) return crowded
+  if (request.crowded) throw tooManyConnections()
   if (api.httpsOnly === true && request.encrypted !== true) return askedForPlain(request)
   const { path } = request
   if (path === METRICS_PATH) return answerMetrics(request, api)
@@ -88,8 +120,7 @@ async function answer(
   }
   const refusal = refuse(request, api.guard)
   if (refusal !== undefined) return errorAnswer(refusal.status, refusal.code, refusal.message)
-  const caller = await known(request, api)
-  if ('status' in caller) return caller
+  const caller = await known(request, api, path === SESSION_PATH)
   const here = api.here()
   if (here === undefined) {
     const readiness = api.readiness()
@@ -107,16 +138,15 @@ async function answer(
   })
 }
 
-/** What to answer to one that has shown something wrong, or nothing where that is not enough. */
-async function known(request: HttpRequest, api: HttpApi): Promise<KnownCaller | HttpResponse> {
+/** Throws ApiError if the credentials are wrong, or missing where they are required. */
+async function known(request: HttpRequest, api: HttpApi, isOptional = false): Promise<KnownCaller> {
   try {
     const caller = await api.callers.identify(request)
-    if (caller.principal !== undefined || request.path === SESSION_PATH) return caller
-    return unauthorized(request, api, `authentication is required: ${waysIn(api.callers)}`)
+    if (caller.principal !== undefined || isOptional) return caller
+    throw new ApiError('UNAUTHORIZED', `authentication is required: ${waysIn(api.callers)}`)
   } catch (error) {
-    if (!(error instanceof ApiError)) throw error
-    const { status, code, message } = error
-    return status === 401 ? unauthorized(request, api, message) : errorAnswer(status, code, message)
+    if (!(error instanceof ApiError) || error.status !== 401) throw error
+    throw unauthorized(request, api, error.message)
   }
 }
 
@@ -130,17 +160,10 @@ function waysIn({ ways }: Callers): string {
 }
 
 /** Browsers ask for a password by themselves where the answer says Basic. The console does so in its own words. */
-function unauthorized(
-  { headers }: HttpRequest,
-  { callers }: HttpApi,
-  message: string,
-): HttpResponse {
+function unauthorized({ headers }: HttpRequest, { callers }: HttpApi, message: string): ApiError {
   const asksItself = headers[CONSOLE_HEADER] !== undefined || !callers.ways.includes('password')
   const challenge = asksItself ? 'Bearer' : 'Basic realm="Chronik", charset="UTF-8", Bearer'
-  return {
-    ...errorAnswer(401, 'UNAUTHORIZED', message),
-    headers: { 'www-authenticate': challenge },
-  }
+  return new ApiError('UNAUTHORIZED', message, { headers: { 'www-authenticate': challenge } })
 }
 
 function askerOf(request: HttpRequest, { principal = ANONYMOUS }: KnownCaller): Asker {
@@ -149,7 +172,6 @@ function askerOf(request: HttpRequest, { principal = ANONYMOUS }: KnownCaller): 
 
 async function answerMetrics(request: HttpRequest, api: HttpApi): Promise<HttpResponse> {
   const caller = api.guardsMetrics === true ? await known(request, api) : undefined
-  if (caller !== undefined && 'status' in caller) return caller
   const meter = new QuotaMeter(api.quotas?.(), caller?.principal ?? ANONYMOUS, 'request')
   await meter.admit(request.body)
   if (caller === undefined) return meter.charged(api.metrics(request))
@@ -166,8 +188,7 @@ async function answerMetrics(request: HttpRequest, api: HttpApi): Promise<HttpRe
 /** Browsers are sent on; programs must be told, or they would go on to send their secrets first in plain text. */
 function askedForPlain(request: HttpRequest): HttpResponse {
   const location = request.path === '/' ? encryptedConsole(request) : undefined
-  if (location === undefined)
-    return errorAnswer(403, 'HTTPS_REQUIRED', 'this port requires HTTPS (http.encryption=required)')
+  if (location === undefined) throw httpsRequired()
   return { status: 307, contentType: 'text/plain', body: '', headers: { location } }
 }
 
@@ -193,11 +214,14 @@ async function loadRouter({ nextTurn = () => Promise.resolve(), log }: HttpApi):
   return apiRouter(log)
 }
 
-const crowded = errorAnswer(
-  503,
-  'TOO_MANY_CONNECTIONS',
-  `${HTTP_CONNECTIONS_MAX} connections to this port are open; close some, or ask another node`,
-)
+const httpsRequired = (): ApiError =>
+  new ApiError('HTTPS_REQUIRED', 'this port requires HTTPS (http.encryption=required)')
+
+const tooManyConnections = (): ApiError =>
+  new ApiError(
+    'TOO_MANY_CONNECTIONS',
+    `${HTTP_CONNECTIONS_MAX} connections to this port are open; close some, or ask another node`,
+  )
 
 const notFound = errorAnswer(
   404,

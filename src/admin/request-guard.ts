@@ -12,6 +12,10 @@ export interface Guard {
   readonly names: ReadonlySet<string>
   /** Whether the node's certificate is valid for a name, which makes it one of its names too. */
   readonly isCertified?: (name: string) => boolean
+  /** Any host name is accepted from callers that send no Origin header, as browsers do with every request that changes something. */
+  readonly anyName?: boolean
+  /** The content types of a POST; absent: JSON. */
+  readonly mediaTypes?: RegExp
 }
 
 export interface Refusal {
@@ -35,12 +39,13 @@ export function refuse(request: HttpRequest, guard: Guard): Refusal | undefined 
   }
   const isOwnName =
     name === 'localhost' || guard.names.has(name) || guard.isCertified?.(name) === true
-  if (!isAddress(name) && !isOwnName) {
+  const { origin } = headers
+  const takesAnyName = guard.anyName === true && origin === undefined
+  if (!isAddress(name) && !isOwnName && !takesAnyName) {
     return forbidden(
       `${name} is not a name of this node; use its IP address, or a host name from its listeners, advertised listeners or TLS certificate`,
     )
   }
-  const { origin } = headers
   // A proxy may have decrypted what comes here in plain text, but not the other way round.
   const isOwn = origin === `https://${host}` || (!encrypted && origin === `http://${host}`)
   if (origin !== undefined && !isOwn) return forbidden(OTHER_SITE)
@@ -49,7 +54,7 @@ export function refuse(request: HttpRequest, guard: Guard): Refusal | undefined 
   // Browsers ask before they send the other methods for a page of another site, and nobody answers them.
   if (method !== 'POST' && method !== 'PATCH') return undefined
   const type = headers['content-type'] ?? ''
-  if (/^application\/json(\s*;|$)/i.test(type)) return undefined
+  if ((guard.mediaTypes ?? /^application\/json(\s*;|$)/i).test(type)) return undefined
   return {
     status: 415,
     code: 'UNSUPPORTED_MEDIA_TYPE',

@@ -4,6 +4,7 @@ import { allCommitted } from '../client/all-offsets.ts'
 import { ClientError, isTransient } from '../client/client-error.ts'
 import type { ClientEnv } from '../client/client-env.ts'
 import type { Cluster } from '../client/cluster.ts'
+import { isBackedUp } from '../controller/internal-topics.ts'
 import type { Env } from '../env/env.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
@@ -243,7 +244,7 @@ export class BaseRun {
     this.#metadataOffset = copied.offset
     this.#parts.takeMetadata(copied)
     const followed = topics
-      .filter(({ isInternal }) => !isInternal)
+      .filter(isBackedUp)
       .map(({ name, id, partitions }) => ({ name, id, partitions: partitions.length }))
     this.#topicIds = new Map(followed.map(({ name, id }) => [name, id]))
     this.#writer.positions.keepOnly(new Set(followed.map(({ id }) => id)))

@@ -11,6 +11,7 @@ import type { Env } from '../env/env.ts'
 import type { Connection, NetAddress } from '../env/network.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import type { GroupApi, GroupCoordinatorControl } from '../groups/group-api.ts'
+import type { RegistryService } from '../registry/registry-service.ts'
 import type { LogHost } from '../replicated/replicated-log.ts'
 import type { Authorizer } from '../security/authorizer.ts'
 import { asksForLogin, type SecurityProtocol } from '../security/security-protocol.ts'
@@ -30,6 +31,7 @@ import { LeaderBalance } from './leader-balance.ts'
 import { declarePartitionMetrics } from './partition-metrics.ts'
 import { ListenerLogins } from './login/listener-logins.ts'
 import { loginsOf } from './login/logins.ts'
+import { openRegistry } from './open-registry.ts'
 import { openShare, tellShareOfChange } from './open-share.ts'
 import { PasswordChecks } from './login/password-checks.ts'
 import { Revocations } from './login/revocations.ts'
@@ -87,6 +89,7 @@ const LOG_INTERVAL_MS = 1_000
 export class Broker {
   readonly partitions: Partitions
   readonly share: Share
+  readonly registry: RegistryService
   /** Who leads what, as this node sees it. */
   readonly cluster: ClusterView
   /** One after the other, whichever way they come. */
@@ -115,6 +118,7 @@ export class Broker {
     this.#services = openServices(options, this)
     this.transactions = this.#services.transactions
     this.share = this.#services.share
+    this.registry = this.#services.registry
     this.#balance = new LeaderBalance({ env, host, metadata: controller })
     this.#housekeeping = new Housekeeping(this.#services)
     const bytesMax = config['chronik.inflight.bytes.max']
@@ -268,6 +272,7 @@ export class Broker {
     this.#services.longPolls.close()
     this.transactions.close()
     this.partitions.close()
+    await this.registry.close()
   }
 }
 
@@ -293,6 +298,7 @@ function openServices(
     cluster,
     ...waits,
     share: openShare({ ...options, ...waits, partitions, cluster }),
+    registry: openRegistry({ ...options, partitions }),
     fetchSessions: new FetchSessions({
       clock: env.clock,
       random: env.random,

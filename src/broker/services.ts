@@ -4,6 +4,7 @@ import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import type { MetadataView } from '../controller/metadata-view.ts'
 import type { Env } from '../env/env.ts'
 import type { GroupApi, GroupCoordinatorControl } from '../groups/group-api.ts'
+import type { RegistryService } from '../registry/registry-service.ts'
 import type { LogHost } from '../replicated/replicated-log.ts'
 import type { Authorizer } from '../security/authorizer.ts'
 import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts'
@@ -32,6 +33,7 @@ export interface Services {
   /** When fetches that wait for data are answered with what there is. */
   readonly longPolls: Deadlines
   readonly share: Share
+  readonly registry: RegistryService
   readonly fetchSessions: FetchSessions
   readonly producerIds: ProducerIds
   readonly tokenSecrets: TokenSecrets

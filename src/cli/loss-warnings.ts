@@ -22,6 +22,10 @@ const OF_INTERNAL_TOPICS: ReadonlyMap<string, string> = new Map([
     'share groups may deliver acknowledged records again; a group that has lost a start offset gets no records from that partition ' +
       'until you run "chronik group reset-offsets"',
   ],
+  [
+    '__chronik_schemas',
+    'the newest schemas may be lost, and their ids may be assigned to other schemas: import them again before clients register any',
+  ],
 ])
 
 export function lossWarnings(partitions: readonly PartitionName[]): string[] {

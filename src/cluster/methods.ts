@@ -37,6 +37,8 @@ export const CallMethod = {
   SHARE_PARTITION: 17,
   /** To the leader of partitions: the markers and aborted records ahead of groups, for the lag metrics. From `Level.TRANSACTIONS`. */
   SKIPPED_OFFSETS: 18,
+  /** To the leader of the schema registry's partition: a command (`registry/rpc.ts`). From `Level.SCHEMA_REGISTRY`. */
+  SCHEMA_REGISTRY: 19,
 } as const
 
 /** What a build says that it answers: all methods up to here. */

@@ -34,7 +34,7 @@ class Asker {
 }
 
 /** One tagged field, of two bytes: builds that do not know it pass over it. */
-const LAST_CALL = `010002${'0012'}`
+const LAST_CALL = `010002${'0013'}`
 
 const fails = (message: string) => () => Promise.reject(new CallError(message))
 

@@ -31,6 +31,7 @@ import { fixedConfigProblem } from './internal-topics.ts'
 import type { MetadataRecord } from './metadata-records.ts'
 import type { MetadataState } from './metadata-state.ts'
 import { restoringProblem } from './restoring-rules.ts'
+import { schemaValidationProblem } from './schema-validation-rules.ts'
 import { tieringProblem, type TieringRules } from './tiering-rules.ts'
 
 /** Something that has configs. */
@@ -214,7 +215,8 @@ function resourceOf(
         (texts.some(([name]) => name.endsWith('.compaction.lag.ms'))
           ? lagProblem(after)
           : undefined) ??
-        restoringProblem(state, topic.isInternal, topic.configs, after) ??
+        restoringProblem(state, topic, topic.configs, after) ??
+        schemaValidationProblem(state, after) ??
         tieringProblem(state, { ...topic, before: topic.configs, after }, tiering),
       record: (name, value) => ({ type: 'topicConfig', topicId: topic.id, name, value }),
     }

@@ -21,6 +21,7 @@ import { type MetadataRecord, newTopicRecords } from './metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata-state.ts'
 import { checkAssignments, place, type Placement, type PlacementNode } from './placement.ts'
 import { restoringProblem } from './restoring-rules.ts'
+import { schemaValidationProblem } from './schema-validation-rules.ts'
 import { tieringProblem, type TieringRules } from './tiering-rules.ts'
 import {
   hasCollisionCharacters,
@@ -135,8 +136,10 @@ function decideOne(
   const asked = { isInternal, before: new Map<string, string>(), after }
   const tieringError = tieringProblem(state, asked, context.tiering)
   if (tieringError !== undefined) return refused(topic, failed('INVALID_CONFIG', tieringError))
-  const restoringError = restoringProblem(state, isInternal, undefined, after)
-  if (restoringError !== undefined) return refused(topic, failed('INVALID_CONFIG', restoringError))
+  const ruleError =
+    restoringProblem(state, { name: topic.name, isInternal }, undefined, after) ??
+    schemaValidationProblem(state, after)
+  if (ruleError !== undefined) return refused(topic, failed('INVALID_CONFIG', ruleError))
   const placed = placeNew(state, topic, context)
   if (!placed.ok) return refused(topic, placed.error)
   const { assignments } = placed

@@ -10,6 +10,8 @@ import {
 } from './metadata-image.ts'
 
 export const SHARE_STATE_TOPIC = '__share_group_state'
+/** Not `_schemas`, which a registry that a user runs beside the cluster may have. */
+export const SCHEMAS_TOPIC = '__chronik_schemas'
 
 export interface InternalTopicSpec {
   readonly level: number
@@ -72,6 +74,19 @@ const SPECS: ReadonlyMap<string, InternalTopicSpec> = new Map<string, InternalTo
       }),
     },
   ],
+  [
+    SCHEMAS_TOPIC,
+    {
+      level: Level.SCHEMA_REGISTRY,
+      holds: 'schemas',
+      fixed: COMPACTED,
+      layout: (broker) => ({
+        partitions: 1,
+        replicationFactor: broker['chronik.schema.registry.replication.factor'],
+        segmentBytes: 100 * 1024 * 1024,
+      }),
+    },
+  ],
 ])
 
 /** Undefined unless the name is reserved for an internal topic. */
@@ -86,6 +101,11 @@ export function internalTopic(
 ): TopicImage | undefined {
   const topic = image.topics.get(name)
   return topic?.isInternal === true ? topic : undefined
+}
+
+/** Of the internal topics, a backup copies only the registry's record by record. */
+export function isBackedUp({ name, isInternal }: Pick<TopicImage, 'name' | 'isInternal'>): boolean {
+  return !isInternal || name === SCHEMAS_TOPIC
 }
 
 export function internalTopicsIn(image: Pick<MetadataImage, 'topics'>): TopicImage[] {

@@ -2,14 +2,15 @@
 
 import type { TopicConfigName } from '../base/config/topic-configs.ts'
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
-import { levelOf, type MetadataImage } from './metadata-image.ts'
+import { isBackedUp } from './internal-topics.ts'
+import { levelOf, type MetadataImage, type TopicImage } from './metadata-image.ts'
 
 const OF_CREATION: readonly TopicConfigName[] = ['chronik.restoring', 'chronik.restored.from']
 
 /** Undefined: nothing is against it. `before` undefined: the topic is new. */
 export function restoringProblem(
   state: Pick<MetadataImage, 'features'>,
-  isInternal: boolean,
+  topic: Pick<TopicImage, 'name' | 'isInternal'>,
   before: ReadonlyMap<string, string> | undefined,
   after: ReadonlyMap<string, string | null>,
 ): string | undefined {
@@ -18,7 +19,7 @@ export function restoringProblem(
     return value !== null && value !== before?.get(name)
   })
   if (set === undefined) return undefined
-  if (isInternal) return `${set}: internal topics cannot be restored`
+  if (!isBackedUp(topic)) return `${set}: internal topics cannot be restored`
   if (before !== undefined) {
     return `${set} can only be set when a topic is created, and removed later`
   }

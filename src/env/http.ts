@@ -9,11 +9,19 @@ export interface Http {
    * Starts answering on `host:port`; port 0 takes a free one. Fails with NetError as `Network.listen` does. `answer` does
    * not throw. `tls`: callers may also speak HTTPS; how a connection begins tells which of the two it is.
    */
-  listen(
-    address: NetAddress,
-    answer: AnswerHttp,
-    options?: { readonly tls?: ListenTls | undefined },
-  ): Promise<NetListener>
+  listen(address: NetAddress, answer: AnswerHttp, options?: HttpListenOptions): Promise<NetListener>
+}
+
+export interface HttpListenOptions {
+  readonly tls?: ListenTls | undefined
+  readonly largeBodies?: LargeBodies | undefined
+}
+
+/** Paths whose bodies may exceed HTTP_BODY_BYTES_MAX. A port holds at most HTTP_LARGE_BODIES_BYTES_MAX of such bodies at a time. */
+export interface LargeBodies {
+  readonly applies: (path: string) => boolean
+  readonly bytesMax: number
+  readonly refusal: (status: number, message: string) => HttpResponse
 }
 
 export type AnswerHttp = (request: HttpRequest) => HttpResponse | Promise<HttpResponse>
@@ -26,7 +34,7 @@ export interface HttpRequest {
   readonly query: string
   /** By lower-case name. */
   readonly headers: Readonly<Record<string, string | undefined>>
-  /** At most HTTP_BODY_BYTES_MAX bytes of UTF-8; a longer one is refused before anybody is asked. */
+  /** At most HTTP_BODY_BYTES_MAX bytes of UTF-8, or what LargeBodies allows; a longer one is refused before anybody is asked. */
   readonly body: string
   /** The address of the caller, of the last proxy where there is one. */
   readonly remoteHost: string
@@ -59,3 +67,4 @@ export interface TextResponse extends HttpResponse {
 
 export const HTTP_CONNECTIONS_MAX = 256
 export const HTTP_BODY_BYTES_MAX = 64 * 1024
+export const HTTP_LARGE_BODIES_BYTES_MAX = 32 * 1024 * 1024

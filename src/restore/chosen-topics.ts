@@ -1,6 +1,7 @@
 // Which topics a restore creates, and how: what the backup says of them, fitted to the target cluster.
 
 import type { TopicConfigName } from '../base/config/topic-configs.ts'
+import { isBackedUp } from '../controller/internal-topics.ts'
 import type { MetadataState } from '../controller/metadata-state.ts'
 
 export const RESTORING: TopicConfigName = 'chronik.restoring'
@@ -40,8 +41,8 @@ export function chooseTopics(
   const { renames = new Map<string, string>(), topicConfigs } = choice
   const wanted = choice.topics === undefined ? undefined : new Set(choice.topics)
   const chosen = [...topics.values()]
-    .filter(({ name, isInternal }) => !isInternal && (wanted?.has(name) ?? true))
-    .map(({ name, id, partitions, configs }) => {
+    .filter((topic) => isBackedUp(topic) && (wanted?.has(topic.name) ?? true))
+    .map(({ name, id, partitions, configs, isInternal }) => {
       const former = partitions[0]?.replicas.length ?? 1
       // The replication factor can't be raised later.
       const fitted = former >= brokers.size ? Math.max(former, REPLICAS_WANTED) : former
@@ -49,10 +50,11 @@ export function chooseTopics(
         name: renames.get(name) ?? name,
         ...{ formerName: name, formerId: id, formerReplicationFactor: former },
         partitions: partitions.length,
-        replicationFactor: choice.replicationFactor ?? Math.min(nodes, fitted),
+        replicationFactor:
+          (isInternal ? undefined : choice.replicationFactor) ?? Math.min(nodes, fitted),
         configs: {
           ...Object.fromEntries(configs),
-          ...topicConfigs,
+          ...(isInternal ? {} : topicConfigs),
           [RESTORED_FROM]: id,
           [RESTORING]: 'true',
         },

@@ -5,6 +5,7 @@ import type { OpenBackup } from '../backup/open-backup.ts'
 import { Level } from '../base/format-level.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { retrying } from '../client/retrying.ts'
+import { SCHEMAS_TOPIC } from '../controller/internal-topics.ts'
 import type { MetadataState } from '../controller/metadata-state.ts'
 import type { Sealer } from '../security/sealed.ts'
 import {
@@ -116,6 +117,9 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
 
 /** What an operator can do about a topic whose name is taken. */
 export function remedyFor({ name, formerName }: ChosenTopic): string {
+  if (name === SCHEMAS_TOPIC) {
+    return "this cluster's schema registry has been written to, so its ids may conflict with the backup's: restore into a new cluster"
+  }
   const other = name === formerName ? `${name}-restored` : `${name}-2`
   return `restore it under another name (--topic ${formerName} --rename ${formerName}=${other}), or delete the existing topic first`
 }

@@ -27,10 +27,17 @@ export type AuditAction =
   | 'token.expire'
   | 'leader.elect'
   | 'node.drain'
+  | 'node.remove'
+  | 'partitions.reassign'
+  | 'cluster.balance'
   | 'feature.upgrade'
   | 'loss.accept'
   | 'orphans.delete'
   | 'bucket.claim'
+  | 'schema.register'
+  | 'schema.delete'
+  | 'schema.config'
+  | 'schema.mode'
 
 /** `unknown`: the request timed out, so the change may have been made. `failed`: it was rejected, in whole or in part. */
 export type AuditOutcome = 'done' | 'unknown' | 'failed'

@@ -30,6 +30,9 @@ export type AclResource = (typeof AclResource)[keyof typeof AclResource]
 /** The one resource of the type `cluster` has this name in access rules. */
 export const CLUSTER_NAME = 'kafka-cluster'
 
+/** Kafka's tools know no resource type for subjects, so a subject is the topic resource with this prefix, which no topic name has. */
+export const SUBJECT_RESOURCE_PREFIX = '/subjects/'
+
 const { read, write, create, alter, describe, clusterAction } = AclOperation
 const { delete: remove, describeConfigs, alterConfigs, idempotentWrite } = AclOperation
 

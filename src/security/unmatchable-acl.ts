@@ -3,7 +3,7 @@
 
 import { type AccessRule, PatternType, WILDCARD } from './access-rule.ts'
 import { ANONYMOUS, principalText, TOKEN_BEARER } from './principal.ts'
-import { AclResource } from './rights.ts'
+import { AclResource, SUBJECT_RESOURCE_PREFIX } from './rights.ts'
 import { ruleHost } from './rule-host.ts'
 
 // Hosts are compared as text, so only the form in which the node writes a client's address matches.
@@ -27,7 +27,8 @@ export function whyUnmatchable(acl: AccessRule): string | undefined {
     return `the principal "${principal}" would match no client: write User:name or ${principalText(TOKEN_BEARER)}`
   }
   const isEveryTopic = name === WILDCARD && patternType === PatternType.literal
-  if (resourceType === AclResource.topic && !isEveryTopic && /[^\w.-]/.test(name)) {
+  const isSubject = name.startsWith(SUBJECT_RESOURCE_PREFIX) && !name.endsWith(WILDCARD)
+  if (resourceType === AclResource.topic && !isEveryTopic && !isSubject && /[^\w.-]/.test(name)) {
     return (
       `the name "${name}" would match no topic: give one topic, a prefix without *, ` +
       'or * alone and not as a prefix'

@@ -8,13 +8,16 @@ import type { LossAdmin } from '../admin/loss-admin.ts'
 import type { Readiness } from '../admin/cluster-admin.ts'
 import { type Accounts, Callers } from '../admin/callers/callers.ts'
 import type { ReadyWhen } from '../admin/health.ts'
-import { httpApi } from '../admin/http-api.ts'
+import { type HttpApi, httpApi, isRegistryPath, registryPortApi } from '../admin/http-api.ts'
 import { metricsPage } from '../admin/metrics-page.ts'
-import type { ConfigTexts } from '../base/config/resolve.ts'
+import { registryBodies } from '../admin/registry-http.ts'
+import { type ConfigTexts, resolveBrokerConfigs } from '../base/config/resolve.ts'
+import { parseHostPort } from '../base/hosts.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { MetadataView } from '../controller/metadata-view.ts'
 import type { Env, Timers } from '../env/env.ts'
+import type { AnswerHttp, LargeBodies } from '../env/http.ts'
 import type { NetAddress, NetListener } from '../env/network.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import { failedLoginFields } from '../security/audit.ts'
@@ -23,11 +26,12 @@ import type { KafkaAccessOptions, NodeKafkaAccess } from './kafka-access.ts'
 import { Watching, type WatchingOptions } from '../admin/watch/watching.ts'
 import type { NodeCertificates } from './encrypted-listeners.ts'
 import { letsIn } from './open-listeners.ts'
-import type { ChronikOptions } from './options.ts'
+import { type ChronikOptions, OptionsError } from './options.ts'
 import { onceNamed } from './own-names.ts'
 
 interface Shown {
   readonly http: NetAddress | undefined
+  readonly registryAddress: NetAddress | undefined
   readonly readiness: (when?: ReadyWhen) => Readiness
 }
 
@@ -36,9 +40,11 @@ export class AdminHttp {
   readonly address: NetAddress | undefined
   readonly #state: State
   readonly #listener: NetListener | undefined
+  readonly #registryListener: NetListener | undefined
   #leave: (() => Promise<void>) | undefined
 
-  private constructor(listener: NetListener | undefined, state: State) {
+  private constructor(listener: NetListener | undefined, state: State, registry?: NetListener) {
+    this.#registryListener = registry
     this.address = listener?.address
     this.#listener = listener
     this.#state = state
@@ -58,13 +64,19 @@ export class AdminHttp {
     options.onReadiness?.(() => state.readiness())
     metrics.read('gauge', READY, () => (state.readiness().ready ? 1 : 0))
     const { http } = options
+    const config = resolveBrokerConfigs({ staticBroker: parts.given })
+    const registryAddress = parseHostPort(config['chronik.schema.registry.address'])
+    if (http === undefined && registryAddress !== undefined) {
+      throw new OptionsError('config chronik.schema.registry.address: turn on the HTTP port too')
+    }
     if (http === undefined) return new AdminHttp(undefined, state)
     const { NodeHttp } = await import('../env/node/node-http.ts')
     const { packageFiles } = await import('../env/node/package-files.ts')
     let files: ReturnType<typeof packageFiles> | undefined
-    const answer = httpApi({
+    const api: HttpApi = {
       readiness: (when) => state.readiness(when),
       here: () => state.here?.(),
+      registry: () => state.registry,
       guard: {
         access: options.httpApi ?? 'loopback',
         names: namesOf(options, http.host),
@@ -80,17 +92,32 @@ export class AdminHttp {
       files: () => (files ??= packageFiles('dist/console')),
       nodes: () => state.nodes?.() ?? [],
       log: env.log,
-    })
+    }
     const tls = certificates.http && { ...certificates.http.tls, onRefused: refusalLog(env) }
-    const listen = (): Promise<NetListener> => new NodeHttp().listen(http, answer, { tls })
-    const listener = await (options.cluster ? onceNamed(env, http, listen) : listen())
-    certificates.http?.onListening(listener)
-    return new AdminHttp(listener, state)
+    const open = async (at: NetAddress, answer: AnswerHttp, isLarge: LargeBodies['applies']) => {
+      const largeBodies = registryBodies(isLarge)
+      const listen = () => new NodeHttp().listen(at, answer, { tls, largeBodies })
+      const listener = await (options.cluster ? onceNamed(env, at, listen) : listen())
+      certificates.http?.onListening(listener)
+      return listener
+    }
+    const listener = await open(http, httpApi(api), isRegistryPath)
+    try {
+      const own = registryAddress && (await open(registryAddress, registryPortApi(api), () => true))
+      return new AdminHttp(listener, state, own)
+    } catch (error) {
+      await listener.close()
+      throw error
+    }
   }
 
   /** For whoever runs the node: what `/readyz` says also where HTTP is off. */
   get shown(): Shown {
-    return { http: this.address, readiness: (when) => this.#state.readiness(when) }
+    return {
+      http: this.address,
+      registryAddress: this.#registryListener?.address,
+      readiness: (when) => this.#state.readiness(when),
+    }
   }
 
   /** Not yet, or no longer; the reason is asked for whenever somebody wants to know. */
@@ -116,11 +143,14 @@ export class AdminHttp {
 
   /** The node serves, as long as `readiness` says so, and operators may look at its cluster and change it. */
   serve(
-    options: WatchingOptions & Omit<KafkaAccessOptions, 'watching' | 'reports'> & ServedBy,
+    options: WatchingOptions &
+      Omit<KafkaAccessOptions, 'watching' | 'reports' | 'registry'> &
+      ServedBy,
     readiness: (when?: ReadyWhen) => Readiness,
   ): void {
     this.#state.readiness = readiness
     const { broker, controller } = options
+    this.#state.registry = broker.registry
     this.#state.quotas = { env: options.env, quotas: broker.quotas }
     this.#state.accounts = {
       users: () => controller.image.users,
@@ -135,7 +165,8 @@ export class AdminHttp {
     this.#state.here = async () => {
       // A node that nobody asks does without a client.
       loading ??= import('./kafka-access.ts').then(
-        (module) => new module.NodeKafkaAccess({ ...options, watching, reports }),
+        (module) =>
+          new module.NodeKafkaAccess({ ...options, watching, reports, registry: broker.registry }),
       )
       const kafka = await loading
       return kafka.here
@@ -152,11 +183,12 @@ export class AdminHttp {
   async leave(): Promise<void> {
     this.notReady(() => 'stopping')
     this.#state.here = undefined
+    this.#state.registry = undefined
     await this.#leave?.()
   }
 
   async close(): Promise<void> {
-    await this.#listener?.close()
+    await Promise.all([this.#listener?.close(), this.#registryListener?.close()])
   }
 }
 
@@ -170,6 +202,7 @@ interface State {
   readonly reportsDirectory: string | undefined
   readiness: (when?: ReadyWhen) => Readiness
   here?: (() => Promise<Here>) | undefined
+  registry?: Broker['registry'] | undefined
   accounts?: Accounts
   quotas?: NodeQuotas
   nodes?: () => readonly string[]
@@ -185,7 +218,7 @@ interface HttpParts {
 }
 
 interface ServedBy {
-  readonly broker: Pick<Broker, 'passwords' | 'quotas'>
+  readonly broker: Pick<Broker, 'passwords' | 'quotas' | 'registry'>
   readonly controller: MetadataView
 }
 

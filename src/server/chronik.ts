@@ -66,6 +66,8 @@ interface Parts {
   readonly removed: Promise<void>
   readonly listeners: readonly NodeListener[]
   readonly http: { readonly host: string; readonly port: number } | undefined
+  readonly registryAddress: { readonly host: string; readonly port: number } | undefined
+  readonly broker: Pick<Broker, 'registry'>
   readonly controller: MetadataView
   readonly dataDir: string
   readonly admin: ClusterAdmin
@@ -91,6 +93,10 @@ export class Chronik {
   readonly listeners: readonly NodeListener[]
   /** Undefined where HTTP is off. */
   readonly http: { readonly host: string; readonly port: number } | undefined
+  /** The schema registry's own port; undefined without `chronik.schema.registry.address`. */
+  readonly registryAddress: { readonly host: string; readonly port: number } | undefined
+  /** The schema registry without HTTP. */
+  readonly registry: Pick<Broker['registry'], 'answer' | 'resolve'>
   readonly clusterId: string
   readonly dataDir: string
   /** What operators see of the cluster and tell it to do. */
@@ -112,6 +118,8 @@ export class Chronik {
     this.removed = parts.removed
     this.listeners = parts.listeners
     this.http = parts.http
+    this.registryAddress = parts.registryAddress
+    this.registry = parts.broker.registry
     this.clusterId = parts.controller.image.clusterId
     this.dataDir = parts.dataDir
     this.admin = parts.admin

@@ -19,6 +19,7 @@ export interface KafkaAccessOptions extends NodeClientOptions {
   readonly watching: Watching
   readonly reports: ChaosReports
   readonly losses: LossAdmin
+  readonly registry: NonNullable<Here['registry']>
   readonly cleaner?: Here['cleaner']
 }
 
@@ -35,11 +36,11 @@ export class NodeKafkaAccess implements KafkaAccess {
   }
 
   get here(): Here {
-    const { env, admin, losses, cleaner, watching, reports } = this.#options
+    const { env, admin, losses, cleaner, watching, reports, registry } = this.#options
     const { timers } = env
     const { watch, feed } = watching
     const scans = this.#scans
-    return { admin, losses, cleaner, timers, kafka: this, watch, feed, reports, scans }
+    return { admin, losses, cleaner, timers, kafka: this, watch, feed, reports, scans, registry }
   }
 
   get cluster(): Cluster {

@@ -38,7 +38,7 @@ export class ListenerCertificates implements ListenerEncryption {
   #refused: FilesRead | undefined
   #expiryMs: number
   #isValidFor: (host: string) => boolean
-  #port: NetListener | undefined
+  readonly #ports: NetListener[] = []
   #timer: Timer | undefined
   #closed = false
 
@@ -102,8 +102,8 @@ export class ListenerCertificates implements ListenerEncryption {
   }
 
   onListening(port: NetListener): void {
-    this.#port = port
-    if (storeFiles(this.#text).length > 0) this.#wait()
+    const isFirst = this.#ports.push(port) === 1
+    if (isFirst && storeFiles(this.#text).length > 0) this.#wait()
   }
 
   close(): void {
@@ -129,7 +129,7 @@ export class ListenerCertificates implements ListenerEncryption {
       if (!isSettled || areSame(files, this.#inUse) || areSame(files, this.#refused)) return
       this.#refused = files
       const trust = trustFrom(this.#text, files)
-      this.#port?.renew?.(trust)
+      for (const port of this.#ports) port.renew?.(trust)
       this.#refused = undefined
       this.#inUse = files
       this.#expiryMs = expiryMsOf(trust.identity)

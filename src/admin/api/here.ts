@@ -10,6 +10,7 @@ import type { ChaosReports } from '../chaos-reports.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
 import type { LossAdmin } from '../loss-admin.ts'
 import type { TierAdmin } from '../../tiering/tier-admin.ts'
+import type { RegistryService } from '../../registry/registry-service.ts'
 import type { ClusterWatch } from '../watch/cluster-watch.ts'
 import type { Feed } from '../watch/feed.ts'
 import type { AnswerOf, May, Operation, OperationInput, Visit } from './operation.ts'
@@ -23,6 +24,8 @@ export interface Here {
   /** Undefined: there is no object store. */
   readonly cleaner: Pick<TierAdmin, 'check' | 'claim'> | undefined
   readonly kafka: KafkaAccess
+  /** Absent only in tests. */
+  readonly registry?: Pick<RegistryService, 'resolve'>
   readonly watch: ClusterWatch
   readonly feed: Feed
   readonly reports: ChaosReports
@@ -72,6 +75,9 @@ export function hereBeforeServing(
       return refuse()
     },
     get kafka() {
+      return refuse()
+    },
+    get registry() {
       return refuse()
     },
     get watch() {

@@ -27,6 +27,7 @@ import { topicConfigs } from './topic-configs.ts'
 import { internalTopicConfigs } from './internal-topic-configs.ts'
 import { transactionConfigs } from './transaction-configs.ts'
 import { consumerGroupConfigs } from './consumer-group-configs.ts'
+import { schemaRegistryConfigs } from './schema-registry-configs.ts'
 import { shareGroupConfigs } from './share-group-configs.ts'
 import { sharePartitionConfigs } from './share-partition-configs.ts'
 
@@ -363,6 +364,7 @@ export const brokerConfigs = {
   ...consumerGroupConfigs,
   ...shareGroupConfigs,
   ...sharePartitionConfigs,
+  ...schemaRegistryConfigs,
   'chronik.groups.max': intConfig({
     default: 20_000,
     min: 1,

@@ -14,6 +14,7 @@ import {
   stringConfig,
 } from './definition.ts'
 import { throttledReplicas } from './reassignment-configs.ts'
+import { schemaValidationConfigs } from './schema-registry-configs.ts'
 
 const DAY_MS = 24 * 60 * 60 * 1000
 const HOURS = 60 * 60 * 1000
@@ -276,6 +277,7 @@ export const topicConfigs = {
     documentation: 'Whether a replica that lacks acknowledged records may be elected leader.',
     refuse: onlyDefault(false, 'an unclean election could lose acknowledged records'),
   }),
+  ...schemaValidationConfigs,
   'chronik.restored.from': stringConfig({
     default: '',
     documentation:

@@ -2,13 +2,14 @@
 
 import { minInSyncOf } from '../../base/config/topic-configs.ts'
 import { Level } from '../../base/format-level.ts'
+import { SCHEMAS_TOPIC } from '../../controller/internal-topics.ts'
 import { levelOf } from '../../controller/metadata-image.ts'
 import type { LogFields } from '../../env/env.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
 import { commitErrorCode } from '../../partition/errors.ts'
 import type { Partition } from '../../partition/partition.ts'
 import type { RestoredRecords } from '../../partition/append-restored.ts'
-import { onceSafe, type ProduceJoin, type ProduceResult } from '../../partition/produce.ts'
+import { onceSafe, type ProduceResult } from '../../partition/produce.ts'
 import { errorMessage, ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { produce } from '../../protocol/messages/produce.ts'
@@ -30,12 +31,18 @@ import type { Services } from '../services.ts'
 import { CurrentLeaders } from './current-leaders.ts'
 import { findPartition, type AskedPartition } from './find-partition.ts'
 import { IMPLICIT_JOIN_SINCE, isTransactionalBatch, ProduceJoins } from './produce-joins.ts'
+import { SchemaIdChecks, schemaIdRefusal, validatesSchemaIds } from './produce-schema-ids.ts'
 import { localWaitMs, withTimeout } from './with-timeout.ts'
 
 type Request = RequestOf<typeof produce>
 type Response = ResponseInputOf<typeof produce>
 type Asked = Request['topicData'][number]['partitionData'][number]
 type Appended = Outcome<Response> | Accepted<Response>
+/** What was found out for a request's batches before they are appended. */
+interface Prepared {
+  readonly joins?: ProduceJoins
+  readonly checks?: SchemaIdChecks | undefined
+}
 type TopicAnswer = Response['responses'][number]
 
 interface PartitionAnswer {
@@ -98,15 +105,42 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
       const refused = ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
       return acks === 0 ? CLOSE_CONNECTION : this.failed(request, refused)
     }
-    const notReady = this.#notReady(context, request)
-    const proceed = (): Appended | Promise<Appended> =>
-      isTransactional ? this.#joinAndProduce(context, request) : this.#produce(context, request)
-    if (notReady.length === 0) return proceed()
+    const { notReady, validates } = this.#survey(context, request)
+    const proceed = (checks?: SchemaIdChecks): Appended | Promise<Appended> =>
+      isTransactional
+        ? this.#joinAndProduce(context, request, checks)
+        : this.#produce(context, request, checks && { checks })
+    if (notReady.length === 0) {
+      return validates ? this.#checkSchemaIds(context, request, proceed) : proceed()
+    }
     // Not accepted: the connection's next request waits too. Were one of several pipelined batches of a producer refused and
     // the next one taken, its sequence would be broken for good.
     const { deadlines } = this.#services
     const ready = Promise.all(notReady).then(() => undefined)
-    return withTimeout(deadlines, patienceMs(request), ready, () => undefined).then(proceed)
+    return withTimeout(deadlines, patienceMs(request), ready, () => undefined).then(() =>
+      this.#checkSchemaIds(context, request, proceed),
+    )
+  }
+
+  /** The connection's next request waits for the registry too, so that pipelined batches keep their order. */
+  #checkSchemaIds(
+    context: RequestContext,
+    request: Request,
+    proceed: (checks: SchemaIdChecks) => Appended | Promise<Appended>,
+  ): Appended | Promise<Appended> {
+    const checks = new SchemaIdChecks(this.#services.registry)
+    for (const { name, topicId, partitionData } of request.topicData) {
+      for (const { index, records, restoreAt } of partitionData) {
+        const partition = findWritable(this.#services, context, { topic: name, topicId, index })
+        if (typeof partition !== 'number' && restoreAt < 0) checks.begin(partition, records)
+      }
+    }
+    const { answered } = checks
+    if (answered === undefined) return proceed(checks)
+    const waitMs = localWaitMs(patienceMs(request))
+    return withTimeout(this.#services.deadlines, waitMs, answered, () => undefined).then(() =>
+      proceed(checks),
+    )
   }
 
   #mayUseTransactionalId(context: RequestContext, { transactionalId }: Request): boolean {
@@ -117,7 +151,11 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
   }
 
   /** The connection's next request waits until this one is appended, so that pipelined batches keep their order. */
-  #joinAndProduce(context: RequestContext, request: Request): Appended | Promise<Appended> {
+  #joinAndProduce(
+    context: RequestContext,
+    request: Request,
+    checks: SchemaIdChecks | undefined,
+  ): Appended | Promise<Appended> {
     const { transactions, deadlines } = this.#services
     const transactionalId = request.transactionalId ?? ''
     const joins = new ProduceJoins(transactions, { transactionalId, version: context.version })
@@ -129,16 +167,17 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
       }
     }
     const { answered } = joins
-    if (answered === undefined) return this.#produce(context, request)
+    if (answered === undefined) return this.#produce(context, request, { checks })
     const waitMs = localWaitMs(patienceMs(request))
     return withTimeout(deadlines, waitMs, answered, () => undefined).then(() =>
-      this.#produce(context, request, joins),
+      this.#produce(context, request, { joins, checks }),
     )
   }
 
-  /** What must be waited for: partitions that are being opened, or whose producer state is being loaded, as after a start. */
-  #notReady(context: RequestContext, request: Request): Promise<void>[] {
+  /** `notReady`: partitions that are being opened, or whose producer state is being loaded. `validates`: a topic validates schema ids. */
+  #survey(context: RequestContext, request: Request) {
     const waits: Promise<void>[] = []
+    let validates = false
     for (const { name, topicId, partitionData } of request.topicData) {
       for (const { index } of partitionData) {
         const partition = findPartition(this.#services, context, AclOperation.write, {
@@ -149,15 +188,16 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
         if (partition === ErrorCode.NOT_LEADER_OR_FOLLOWER) {
           const { topicsById } = this.#services.controller.image
           waits.push(this.#services.partitions.whenOpen([topicsById.get(topicId)?.name ?? name]))
-        } else if (typeof partition !== 'number' && !partition.producers.inStep) {
-          waits.push(partition.producers.settled())
+        } else if (typeof partition !== 'number') {
+          if (!partition.producers.inStep) waits.push(partition.producers.settled())
+          validates ||= validatesSchemaIds(partition.config)
         }
       }
     }
-    return waits
+    return { notReady: waits, validates }
   }
 
-  #produce(context: RequestContext, request: Request, joins?: ProduceJoins): Appended {
+  #produce(context: RequestContext, request: Request, prepared?: Prepared): Appended {
     const { acks } = request
     const operation = new ProduceOperation({
       services: this.#services,
@@ -165,7 +205,7 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
       request,
       answerSoon: this.#answerSoon,
     })
-    operation.append(request, joins)
+    operation.append(request, prepared)
     // The producer of acks=0 learns of an error by losing its connection.
     if (acks === 0 && operation.firstError !== undefined) {
       const message =
@@ -235,7 +275,7 @@ class ProduceOperation {
     return this.#waiting === 0
   }
 
-  append({ topicData }: Request, joins: ProduceJoins | undefined): void {
+  append({ topicData }: Request, prepared: Prepared | undefined): void {
     this.#topics = topicData.map(({ name, topicId, partitionData }) => ({
       name,
       topicId,
@@ -244,10 +284,10 @@ class ProduceOperation {
         // The request is kept until it is answered. The log has a copy, so the frame can go with the next young objects.
         asked.records = null
         const of = { topic: name, topicId, index }
-        const partition = findWritable(this.#services, this.#context, of)
+        const partition = findWritable(this.#services, this.#context, of, restoreAt >= 0)
         if (typeof partition === 'number') return this.#refused(of, partition, null)
         return restoreAt < 0
-          ? this.#appendTo(partition, of, records, joins?.of(partition))
+          ? this.#appendTo(partition, of, records, prepared)
           : this.#restoreTo(partition, of, { records, at: restoreAt })
       }),
     }))
@@ -257,11 +297,13 @@ class ProduceOperation {
     partition: Partition,
     of: AskedPartition,
     records: Uint8Array | null,
-    join: ProduceJoin | undefined,
+    prepared: Prepared | undefined,
   ): PartitionAnswer {
+    const invalid = schemaIdRefusal(partition, records, prepared?.checks)
+    if (invalid !== undefined) return this.#answerTo(partition, of, invalid)
     const result = partition.produce({
       records,
-      join,
+      join: prepared?.joins?.of(partition),
       hasEpochPerTransaction: this.#context.version >= IMPLICIT_JOIN_SINCE,
       acks: this.#acks,
       inSyncReplicas: this.#inSyncCount(partition),
@@ -377,12 +419,15 @@ function findWritable(
   services: Services,
   context: RequestContext,
   name: AskedPartition,
+  isRestore = false,
 ): Partition | ErrorCode {
   const partition = findPartition(services, context, AclOperation.write, name)
   if (typeof partition === 'number') return partition
   const topic = services.controller.image.topicsById.get(partition.topicId)
-  const refused = topic?.isInternal === true && context.clientId !== ADMIN_CLIENT_ID
-  return refused ? ErrorCode.INVALID_TOPIC_EXCEPTION : partition
+  if (topic?.isInternal !== true) return partition
+  // A record in the registry's topic would bypass the ACLs of subjects, and could give an id to a second schema.
+  const isAllowed = topic.name === SCHEMAS_TOPIC ? isRestore : context.clientId === ADMIN_CLIENT_ID
+  return isAllowed ? partition : ErrorCode.INVALID_TOPIC_EXCEPTION
 }
 
 /** Restored batches belong to no live transaction. */

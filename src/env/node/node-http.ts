@@ -6,15 +6,15 @@ import type { TLSSocket } from 'node:tls'
 import {
   type AnswerHttp,
   type Http,
-  HTTP_BODY_BYTES_MAX,
   HTTP_CONNECTIONS_MAX,
+  type HttpListenOptions,
   type HttpRequest,
   type HttpResponse,
 } from '../http.ts'
 import { hostPort } from '../../base/hosts.ts'
 import type { NetAddress, NetListener } from '../network.ts'
-import type { ListenTls } from '../tls.ts'
 import { otherSideOf } from './handshakes.ts'
+import { RequestBodies } from './http-bodies.ts'
 import { toNetError } from './node-sockets.ts'
 import { plainHost } from './plain-host.ts'
 
@@ -37,12 +37,16 @@ export class NodeHttp implements Http {
   async listen(
     address: NetAddress,
     answer: AnswerHttp,
-    { tls }: { readonly tls?: ListenTls | undefined } = {},
+    { tls, largeBodies }: HttpListenOptions = {},
   ): Promise<NetListener> {
     // An import would evaluate every export of the module, those that load Node's WebSocket client too: 10 MB of memory.
     const { createServer } = process.getBuiltinModule('node:http')
+    const bodies = new RequestBodies(largeBodies)
     const server = createServer(LIMITS, (request, response) => {
-      void serve(request, response, { answer, crowded: crowd.has(otherSideOf(request.socket)) })
+      const crowded = crowd.has(otherSideOf(request.socket))
+      void serve(request, response, { answer, crowded, bodies }).finally(() =>
+        bodies.release(request),
+      )
     })
     server.setTimeout(STILL_MS_MAX)
     const crowd = boundConnections(server)
@@ -95,14 +99,18 @@ function hurry(socket: Socket, crowd: ReadonlySet<string>): void {
 async function serve(
   request: IncomingMessage,
   response: ServerResponse,
-  { answer, crowded }: { readonly answer: AnswerHttp; readonly crowded: boolean },
+  {
+    answer,
+    crowded,
+    bodies,
+  }: { readonly answer: AnswerHttp; readonly crowded: boolean; readonly bodies: RequestBodies },
 ): Promise<void> {
   const { method = 'GET', url = '/' } = request
   if (crowded) response.shouldKeepAlive = false
-  const body = await bodyOf(request)
-  if (body === 'gone') return
-  if (body === 'too large') return await send(response, method, TOO_LARGE)
   const [path = '/', ...query] = url.split('?')
+  const body = await bodies.read(request, path)
+  if (body === 'gone') return
+  if ('status' in body) return await send(response, method, body)
   const remoteHost = plainHost(request.socket.remoteAddress)
   const headers = Object.fromEntries(
     Object.entries(request.headers).map(([name, value]) => [name, String(value)]),
@@ -115,35 +123,6 @@ function overTls({ socket }: IncomingMessage): Pick<HttpRequest, 'encrypted' | '
   if (!('encrypted' in socket)) return {}
   const shown = (socket as TLSSocket).getPeerX509Certificate()
   return { encrypted: true, certificate: shown && new Uint8Array(shown.raw) }
-}
-
-/** `gone`: the caller went away before it had sent all of it. */
-function bodyOf(request: IncomingMessage): Promise<{ text: string } | 'too large' | 'gone'> {
-  return new Promise((resolve) => {
-    const chunks: Uint8Array[] = []
-    let bytes = 0
-    request.on('data', (chunk: Uint8Array) => {
-      bytes += chunk.length
-      if (bytes <= HTTP_BODY_BYTES_MAX) chunks.push(chunk)
-      else resolve('too large')
-    })
-    request.on('end', () => resolve({ text: Buffer.concat(chunks).toString('utf8') }))
-    request.on('close', () => resolve('gone'))
-    request.on('error', () => resolve('gone'))
-  })
-}
-
-const TOO_LARGE: HttpResponse = {
-  status: 413,
-  contentType: 'application/json',
-  body: JSON.stringify({
-    error: {
-      code: 'TOO_LARGE',
-      message: `the request body exceeds the limit of ${HTTP_BODY_BYTES_MAX} bytes`,
-    },
-  }),
-  // What is still to come of the body is not read.
-  headers: { connection: 'close' },
 }
 
 async function send(response: ServerResponse, method: string, answer: HttpResponse): Promise<void> {

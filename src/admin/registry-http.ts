@@ -1,0 +1,46 @@
+// The schema registry over HTTP: the same guard, authentication and quotas as the rest of the API, with Confluent's error bodies.
+
+import type { HttpRequest, HttpResponse, LargeBodies } from '../env/http.ts'
+import type { RegistryService } from '../registry/registry-service.ts'
+import { registryErrorResponse } from '../registry/rest/responses.ts'
+import type { Asker } from '../security/authorizer.ts'
+import { type NodeQuotas, QuotaMeter } from './api/quota-meter.ts'
+import { ApiError } from './errors.ts'
+import { type Guard, refuse } from './request-guard.ts'
+
+export interface RegistryHttp {
+  /** Undefined while the node does not serve. */
+  readonly registry: Pick<RegistryService, 'answer'> | undefined
+  readonly guard: Guard
+  readonly quotas: NodeQuotas | undefined
+  /** Throws ApiError. */
+  readonly authenticate: () => Promise<Asker>
+}
+
+/** A page of another site can send none of these without a preflight request, which nobody answers. */
+const MEDIA_TYPES = /^application\/(vnd\.schemaregistry(\.v1)?\+json|json|octet-stream)(\s*;|$)/i
+
+/** `request.path` is relative to the registry's base URL. Throws ApiError. */
+export async function answerRegistryHttp(
+  request: HttpRequest,
+  { registry, guard, quotas, authenticate }: RegistryHttp,
+): Promise<HttpResponse> {
+  const refusal = refuse(request, { ...guard, mediaTypes: MEDIA_TYPES })
+  if (refusal !== undefined) throw new ApiError(refusal.code, refusal.message)
+  const asker = await authenticate()
+  if (registry === undefined) throw new ApiError('NOT_READY', 'the node is starting or stopping')
+  const meter = new QuotaMeter(quotas, asker.principal, 'request')
+  await meter.admit(request.body)
+  return meter.charged(await registry.answer(request, asker))
+}
+
+/** Enough for the largest schema, escaped as a JSON string. */
+const BODY_BYTES_MAX = 3 * 1024 * 1024
+
+export function registryBodies(applies: LargeBodies['applies']): LargeBodies {
+  return { applies, bytesMax: BODY_BYTES_MAX, refusal: registryErrorResponse }
+}
+
+export function asRegistryResponse({ status, message, headers }: ApiError): HttpResponse {
+  return { ...registryErrorResponse(status, message), headers }
+}

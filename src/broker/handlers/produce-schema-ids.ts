@@ -1,0 +1,71 @@
+// The schema id checks that a Produce request needs before its batches are appended to topics that validate schema ids.
+
+import type { TopicConfigs } from '../../base/config/topic-configs.ts'
+import type { Partition } from '../../partition/partition.ts'
+import type { ProduceRefused } from '../../partition/produce.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { BATCH_HEADER_BYTES } from '../../records/batch-header.ts'
+import type { RegistryService } from '../../registry/registry-service.ts'
+import type { SchemaIdVerdict } from '../../registry/validation/validator.ts'
+
+/** Clients retry this code without refreshing their metadata. */
+const UNCHECKED: SchemaIdVerdict = {
+  error: ErrorCode.NOT_ENOUGH_REPLICAS,
+  message: 'the schema registry could not validate the schema ids yet',
+  recordErrors: [],
+}
+
+export const validatesSchemaIds = (config: TopicConfigs): boolean =>
+  config['confluent.value.schema.validation'] || config['confluent.key.schema.validation']
+
+export class SchemaIdChecks {
+  readonly #registry: RegistryService
+  readonly #verdicts = new WeakMap<Uint8Array, SchemaIdVerdict>()
+  readonly #pending: Promise<void>[] = []
+
+  constructor(registry: RegistryService) {
+    this.#registry = registry
+  }
+
+  /** Resolves when every batch has its verdict. Undefined: they have them already. */
+  get answered(): Promise<unknown> | undefined {
+    return this.#pending.length === 0 ? undefined : Promise.all(this.#pending)
+  }
+
+  begin(partition: Partition, batch: Uint8Array | null): void {
+    if (!needsCheck(partition, batch)) return
+    const verdict =
+      this.#registry.loaded === undefined
+        ? this.#registry.load().then(({ validator }) => validator.check(partition, batch))
+        : this.#registry.loaded.validator.check(partition, batch)
+    if (!(verdict instanceof Promise)) this.#verdicts.set(batch, verdict)
+    else this.#pending.push(verdict.then((given) => void this.#verdicts.set(batch, given)))
+  }
+
+  verdictOf(batch: Uint8Array): SchemaIdVerdict | undefined {
+    return this.#verdicts.get(batch)
+  }
+}
+
+/** Undefined: the batch may be appended. A batch without a verdict is refused, so none gets in unchecked. */
+export function schemaIdRefusal(
+  partition: Partition,
+  batch: Uint8Array | null,
+  checks: SchemaIdChecks | undefined,
+): ProduceRefused | undefined {
+  if (!needsCheck(partition, batch)) return undefined
+  const given = checks?.verdictOf(batch)
+  const verdict = given === undefined ? UNCHECKED : given
+  if (verdict === null) return undefined
+  // The producer's pipelined batches must not overtake the retry of this one.
+  if (verdict.error === ErrorCode.NOT_ENOUGH_REPLICAS) {
+    partition.producers.judge.refused(batch, verdict.error)
+  }
+  return { kind: 'refused', ...verdict }
+}
+
+/** The partition itself refuses a batch without a header, and any batch while it does not lead. */
+function needsCheck(partition: Partition, batch: Uint8Array | null): batch is Uint8Array {
+  if (!validatesSchemaIds(partition.config)) return false
+  return partition.isLeader && batch !== null && batch.length >= BATCH_HEADER_BYTES
+}

@@ -1,0 +1,53 @@
+// Connects the schema registry to this node's metadata, partitions and RPCs.
+
+import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
+import { Metrics } from '../base/metrics/registry.ts'
+import type { Calls } from '../cluster/calls.ts'
+import { internalTopic, SCHEMAS_TOPIC } from '../controller/internal-topics.ts'
+import { levelOf, logIdOf } from '../controller/metadata-image.ts'
+import { ErrorCode, isRetriable } from '../protocol/error-codes.ts'
+import type { RegistryCluster } from '../registry/cluster.ts'
+import { RegistryService } from '../registry/registry-service.ts'
+import { inRounds } from './group-metadata.ts'
+import type { Services } from './services.ts'
+
+type Parts = Pick<Services, 'env' | 'host' | 'controller' | 'partitions' | 'authorizer'> & {
+  readonly calls?: Pick<Calls, 'call' | 'handle'> | undefined
+  readonly metrics?: Metrics | undefined
+}
+
+/** Call it before the partitions are opened. */
+export function openRegistry(parts: Parts): RegistryService {
+  const { env, controller, partitions, authorizer, calls, metrics = new Metrics() } = parts
+  const configs = () => controller.brokerConfigs()
+  const cluster = registryCluster(parts)
+  const service = new RegistryService({ env, cluster, configs, authorizer, calls }, metrics)
+  partitions.host(SCHEMAS_TOPIC, service)
+  return service
+}
+
+function registryCluster({ host, controller }: Parts): RegistryCluster {
+  return {
+    nodeId: host.nodeId,
+    topic: () => {
+      const topic = internalTopic(controller.image, SCHEMAS_TOPIC)
+      if (topic === undefined) return undefined
+      const isRestoring = controller.topicConfigs(topic)['chronik.restoring']
+      return { id: topic.id, isRestoring, leader: host.leaderOf(logIdOf(topic, 0))?.nodeId }
+    },
+    caughtUp: inRounds(async () => (await controller.catchUp()).errorCode === ErrorCode.NONE),
+    createTopic: async () => {
+      const { image } = controller
+      if (levelOf(image) < Level.SCHEMA_REGISTRY) {
+        return `The schema registry needs ${LEVEL_FEATURE} ${Level.SCHEMA_REGISTRY}: run "chronik cluster upgrade".`
+      }
+      if (image.topics.get(SCHEMAS_TOPIC)?.isInternal === false) {
+        return `The schema registry needs the topic name ${SCHEMAS_TOPIC}, which a user's topic has.`
+      }
+      const [result] = await controller.autoCreateTopics([SCHEMAS_TOPIC])
+      const code = (result?.errorCode ?? ErrorCode.NONE) as ErrorCode
+      if (code === ErrorCode.NONE || isRetriable(code)) return undefined
+      return `The topic ${SCHEMAS_TOPIC} cannot be created: ${result?.errorMessage}`
+    },
+  }
+}

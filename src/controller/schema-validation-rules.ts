@@ -1,0 +1,19 @@
+// When a topic may have the configs of schema id validation. An older node would ignore them, and accept any record.
+
+import { schemaValidationConfigs } from '../base/config/schema-registry-configs.ts'
+import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
+import { levelOf, type MetadataImage } from './metadata-image.ts'
+
+/** Undefined: the topic may have these configs. */
+export function schemaValidationProblem(
+  state: Pick<MetadataImage, 'features'>,
+  configs: ReadonlyMap<string, string | null>,
+): string | undefined {
+  if (levelOf(state) >= Level.SCHEMA_REGISTRY) return undefined
+  const set = Object.keys(schemaValidationConfigs).find(
+    (name) => (configs.get(name) ?? null) !== null,
+  )
+  return (
+    set && `${set} needs ${LEVEL_FEATURE} ${Level.SCHEMA_REGISTRY}: run "chronik cluster upgrade"`
+  )
+}

@@ -1,0 +1,66 @@
+// Reads the bodies of one port's requests. They are read before their callers are authenticated, so their memory is bounded.
+
+import type { IncomingMessage } from 'node:http'
+import {
+  HTTP_BODY_BYTES_MAX,
+  HTTP_LARGE_BODIES_BYTES_MAX,
+  type HttpResponse,
+  type LargeBodies,
+} from '../http.ts'
+
+const SMALL: Omit<LargeBodies, 'applies'> = {
+  bytesMax: HTTP_BODY_BYTES_MAX,
+  refusal: (status, message) => ({
+    status,
+    contentType: 'application/json',
+    body: JSON.stringify({ error: { code: 'TOO_LARGE', message } }),
+  }),
+}
+
+export class RequestBodies {
+  readonly #large: LargeBodies | undefined
+  /** The bytes beyond HTTP_BODY_BYTES_MAX, by request and in total. */
+  readonly #held = new Map<IncomingMessage, number>()
+  #heldBytes = 0
+
+  constructor(large: LargeBodies | undefined) {
+    this.#large = large
+  }
+
+  /** `gone`: the caller went away before it had sent all of it. A response: the body is refused. Call `release` in any case. */
+  read(request: IncomingMessage, path: string): Promise<{ text: string } | HttpResponse | 'gone'> {
+    const { bytesMax, refusal } = this.#large?.applies(path) === true ? this.#large : SMALL
+    return new Promise((resolve) => {
+      const chunks: Uint8Array[] = []
+      let bytes = 0
+      const refuse = (status: number, message: string): void => {
+        request.off('data', onData)
+        chunks.length = 0
+        // What is still to come of the body is discarded.
+        resolve({ ...refusal(status, message), headers: { connection: 'close' } })
+      }
+      const onData = (chunk: Uint8Array): void => {
+        bytes += chunk.length
+        if (bytes > bytesMax) refuse(413, `the request body exceeds the limit of ${bytesMax} bytes`)
+        else if (this.#hold(request, bytes - HTTP_BODY_BYTES_MAX)) chunks.push(chunk)
+        else refuse(503, 'too many large requests are in progress; try again')
+      }
+      request.on('data', onData)
+      request.on('end', () => resolve({ text: Buffer.concat(chunks.splice(0)).toString('utf8') }))
+      request.on('close', () => resolve('gone'))
+      request.on('error', () => resolve('gone'))
+    })
+  }
+
+  release(request: IncomingMessage): void {
+    this.#heldBytes -= this.#held.get(request) ?? 0
+    this.#held.delete(request)
+  }
+
+  #hold(request: IncomingMessage, bytes: number): boolean {
+    if (bytes <= 0) return true
+    this.#heldBytes += bytes - (this.#held.get(request) ?? 0)
+    this.#held.set(request, bytes)
+    return this.#heldBytes <= HTTP_LARGE_BODIES_BYTES_MAX
+  }
+}

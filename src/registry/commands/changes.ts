@@ -1,0 +1,217 @@
+// Decides the commands that change the registry: each returns records and a result, or throws RegistryError.
+
+import { contentDigest } from '../content.ts'
+import { RegistryError, subjectNotFound, versionNotFound } from '../errors.ts'
+import type { SubjectVersion } from '../model.ts'
+import type { RegistryRecord } from '../state/records.ts'
+import { entryBytes, type RegistryTable } from '../state/table.ts'
+import { contextOfSubject, GLOBAL_SCOPE, joinSubject, splitSubject } from '../subjects.ts'
+import {
+  LATEST_VERSION,
+  type RegistryChangeKind,
+  type RegistryCommand,
+  type RegistryResult,
+} from './commands.ts'
+import {
+  followAlias,
+  isLiveVersion,
+  type RegistryChangeContext,
+  type RegistryDecision,
+  requireVersion,
+  requireVersions,
+  requireWritable,
+} from './context.ts'
+import { decideRegister } from './register.ts'
+
+type Decided<Kind extends RegistryChangeKind> = RegistryDecision<RegistryResult<Kind>>
+
+type Changes = {
+  readonly [Kind in RegistryChangeKind]: (
+    context: RegistryChangeContext,
+    command: RegistryCommand<Kind>,
+  ) => Decided<Kind> | Promise<Decided<Kind>>
+}
+
+const CHANGES: Changes = {
+  register: decideRegister,
+
+  deleteVersion: ({ table }, command) => {
+    const { subject, permanent } = command
+    const isLatest = command.version === LATEST_VERSION
+    const found = requireVersion(table, command, permanent || !isLatest)
+    // Only a soft-deleted version can be deleted permanently, so "latest" is the last of all versions here.
+    const target = permanent && isLatest ? table.versions(subject).at(-1) : found
+    if (target === undefined) throw versionNotFound(command.version)
+    const { version, deleted } = target
+    requireWritable(table, subject)
+    if (deleted && !permanent) {
+      throw new RegistryError(
+        'versionSoftDeleted',
+        `Subject '${subject}' Version ${version} was soft deleted. Set permanent=true to delete permanently`,
+      )
+    }
+    if (!deleted && permanent) {
+      throw new RegistryError(
+        'versionNotSoftDeleted',
+        `Subject '${subject}' Version ${version} was not deleted first before being permanently deleted`,
+      )
+    }
+    requireUnreferenced(table, [target], permanent)
+    if (permanent) return { records: purge(table, subject, [target]), result: version }
+    const isLast = table.versions(subject).every((one) => one.deleted || one === target)
+    const records: RegistryRecord[] = [
+      { keytype: 'SCHEMA', key: { subject, version }, value: { ...target, deleted: true } },
+      ...(isLast ? settingsTombstones(table, subject) : []),
+    ]
+    return { records, result: version }
+  },
+
+  deleteSubject: ({ table }, { subject, permanent }) => {
+    const all = requireVersions(table, subject, true)
+    const live = all.filter(isLiveVersion)
+    requireWritable(table, subject)
+    if (live.length === 0 && !permanent) {
+      throw new RegistryError(
+        'subjectSoftDeleted',
+        `Subject '${subject}' was soft deleted. Set permanent=true to delete permanently`,
+      )
+    }
+    if (live.length > 0 && permanent) {
+      throw new RegistryError(
+        'subjectNotSoftDeleted',
+        `Subject '${subject}' was not deleted first before being permanently deleted`,
+      )
+    }
+    const targets = permanent ? all : live
+    requireUnreferenced(table, targets, permanent)
+    const result = targets.map(({ version }) => version)
+    if (permanent) return { records: purge(table, subject, all), result }
+    // The record covers every version, so compaction may drop the subject's earlier DELETE_SUBJECT record.
+    const value = { subject, version: all.at(-1)?.version ?? 0 }
+    const deletion: RegistryRecord = { keytype: 'DELETE_SUBJECT', key: { subject }, value }
+    return { records: [deletion, ...settingsTombstones(table, subject)], result }
+  },
+
+  deleteContext: ({ table }, { context }) => {
+    const scope = joinSubject(context, '')
+    requireWritable(table, scope)
+    if (hasSubjects(table, scope, () => true)) {
+      throw new RegistryError('contextNotEmpty', `The context ${context} still has subjects.`)
+    }
+    const tombstone: RegistryRecord = { keytype: 'CONTEXT', key: { context }, value: null }
+    return { records: table.contexts.has(context) ? [tombstone] : [], result: null }
+  },
+
+  setConfig: ({ table, checkLimit }, { scope, config }) => {
+    requireWritable(table, scope)
+    const old = table.config(scope)
+    const value = { ...old, ...config }
+    const growth = entryBytes(scope, value) - (old === undefined ? 0 : entryBytes(scope, old))
+    if (growth > 0) checkLimit('chronik.schema.registry.bytes.max', table.counts.bytes + growth)
+    return { records: [{ keytype: 'CONFIG', key: { subject: scope }, value }], result: null }
+  },
+
+  deleteConfig: ({ table }, { scope }) => {
+    const old = table.config(scope)
+    if (old === undefined && scope !== GLOBAL_SCOPE) throw subjectNotFound(scope)
+    requireWritable(table, scope)
+    const tombstone: RegistryRecord = { keytype: 'CONFIG', key: { subject: scope }, value: null }
+    return { records: old === undefined ? [] : [tombstone], result: table.effectiveConfig(scope) }
+  },
+
+  setMode: ({ table, checkLimit }, { scope, mode, force }) => {
+    const beginsImport = mode === 'IMPORT' && table.effectiveMode(scope) !== 'IMPORT'
+    if (beginsImport && !force && hasSubjects(table, scope, isLiveVersion)) {
+      throw new RegistryError(
+        'notPermitted',
+        'Cannot import since found existing subjects. Set force=true to import beside them.',
+      )
+    }
+    const value = { mode }
+    if (table.mode(scope) === undefined && scope !== GLOBAL_SCOPE) {
+      checkLimit('chronik.schema.registry.bytes.max', table.counts.bytes + entryBytes(scope, value))
+    }
+    return { records: [{ keytype: 'MODE', key: { subject: scope }, value }], result: null }
+  },
+
+  deleteMode: ({ table }, { scope }) => {
+    const old = table.mode(scope)
+    if (old === undefined && scope !== GLOBAL_SCOPE) throw subjectNotFound(scope)
+    const tombstone: RegistryRecord = { keytype: 'MODE', key: { subject: scope }, value: null }
+    return { records: old === undefined ? [] : [tombstone], result: old ?? 'READWRITE' }
+  },
+}
+
+export async function decideRegistryChange(
+  context: RegistryChangeContext,
+  command: RegistryCommand<RegistryChangeKind>,
+): Promise<RegistryDecision<unknown>> {
+  return CHANGES[command.kind](context, followAlias(context, command) as never)
+}
+
+/** The global scope stands for the default context here, because other contexts have ids of their own. */
+function hasSubjects(
+  table: RegistryTable,
+  scope: string,
+  counts: (version: SubjectVersion) => boolean,
+): boolean {
+  const { context, name } = splitSubject(scope)
+  if (name !== '') return table.versions(scope).some(counts)
+  for (const subject of table.subjectsFrom(scope)) {
+    if (!subject.startsWith(scope)) break
+    if (contextOfSubject(subject) === context && table.versions(subject).some(counts)) return true
+  }
+  return false
+}
+
+/** A soft-deleted schema can still be fetched by its id, so it keeps its references from being deleted permanently. */
+function requireUnreferenced(
+  table: RegistryTable,
+  targets: readonly SubjectVersion[],
+  permanent: boolean,
+): void {
+  const going = new Set(targets)
+  for (const target of targets) {
+    const referrer = table
+      .referrers(target)
+      .find((one) => !going.has(one) && (permanent || !one.deleted))
+    if (referrer === undefined) continue
+    throw new RegistryError(
+      'referenceExists',
+      `One or more references exist to version ${target.version} of ${target.subject}, such as from the ` +
+        `${referrer.deleted ? 'soft-deleted ' : ''}schema with id ${referrer.id}.`,
+    )
+  }
+}
+
+/** An id's RETIRED_ID record is in the same batch as its last tombstone, so no prefix of the log forgets the id. */
+function purge(
+  table: RegistryTable,
+  subject: string,
+  targets: readonly SubjectVersion[],
+): RegistryRecord[] {
+  const context = contextOfSubject(subject)
+  const going = new Set(targets)
+  const records: RegistryRecord[] = []
+  for (const [id, target] of new Map(targets.map((one) => [one.id, one]))) {
+    if (!table.withId(context, id).every((one) => going.has(one))) continue
+    const value = { digest: contentDigest(target) }
+    records.push({ keytype: 'RETIRED_ID', key: { context, id }, value })
+  }
+  for (const { version } of targets) {
+    records.push({ keytype: 'SCHEMA', key: { subject, version }, value: null })
+  }
+  if (targets.length === table.versions(subject).length) {
+    records.push({ keytype: 'DELETE_SUBJECT', key: { subject }, value: null })
+  }
+  return records
+}
+
+/** A subject's config and mode go with its last live version. */
+function settingsTombstones(table: RegistryTable, subject: string): RegistryRecord[] {
+  const records: RegistryRecord[] = []
+  const key = { subject }
+  if (table.config(subject) !== undefined) records.push({ keytype: 'CONFIG', key, value: null })
+  if (table.mode(subject) !== undefined) records.push({ keytype: 'MODE', key, value: null })
+  return records
+}

@@ -1,0 +1,83 @@
+// What commands are executed with, and the look-ups that they share.
+
+import type { SchemaFormats } from '../../schemas/schema.ts'
+import { RegistryError, subjectNotFound, versionNotFound } from '../errors.ts'
+import type { SubjectVersion } from '../model.ts'
+import type { IdFloors, RegistryRecord } from '../state/records.ts'
+import type { RegistryTable } from '../state/table.ts'
+import { contextOfSubject, GLOBAL_SCOPE, qualifySubject } from '../subjects.ts'
+import type { RegistryAccess } from './access.ts'
+import { LATEST_VERSION, type RegistryCommand } from './commands.ts'
+
+export interface RegistryQueryContext {
+  readonly table: RegistryTable
+  readonly access: RegistryAccess
+  readonly formats: SchemaFormats
+}
+
+/** The table does not change while a change is decided, or the decision is discarded. */
+export interface RegistryChangeContext extends RegistryQueryContext {
+  readonly floors: IdFloors
+  readonly nowMs: number
+  /** Throws RegistryError if `amount` exceeds the config. */
+  checkLimit(config: RegistryLimit, amount: number): void
+}
+
+export type RegistryLimit =
+  | 'chronik.schema.registry.bytes.max'
+  | 'chronik.schema.registry.versions.max'
+  | 'chronik.schema.registry.contexts.max'
+
+export interface RegistryDecision<Result> {
+  /** Written as one batch. */
+  readonly records: readonly RegistryRecord[]
+  readonly result: Result
+}
+
+export const isLiveVersion = ({ deleted }: SubjectVersion): boolean => !deleted
+
+/** Never empty. Throws RegistryError. */
+export function requireVersions(
+  table: RegistryTable,
+  subject: string,
+  withDeleted: boolean,
+): readonly SubjectVersion[] {
+  const all = table.versions(subject)
+  const versions = withDeleted ? all : all.filter(isLiveVersion)
+  if (versions.length === 0) throw subjectNotFound(subject)
+  return versions
+}
+
+/** Throws RegistryError. */
+export function requireVersion(
+  table: RegistryTable,
+  { subject, version }: { readonly subject: string; readonly version: number },
+  withDeleted: boolean,
+): SubjectVersion {
+  const versions = table.versions(subject)
+  const latest = versions.findLast(isLiveVersion) ?? (withDeleted ? versions.at(-1) : undefined)
+  if (latest === undefined) throw subjectNotFound(subject)
+  const found = version === LATEST_VERSION ? latest : table.version(subject, version)
+  if (found === undefined || (found.deleted && !withDeleted)) throw versionNotFound(version)
+  return found
+}
+
+/** Throws RegistryError. */
+export function requireWritable(table: RegistryTable, scope: string): void {
+  if (!table.effectiveMode(scope).startsWith('READONLY')) return
+  const what = scope === GLOBAL_SCOPE ? 'The registry' : `Subject ${scope}`
+  throw new RegistryError('notPermitted', `${what} is in read-only mode`)
+}
+
+/** The command for the subject that an alias stands for. Deletions do not follow aliases. Throws RegistryError. */
+export function followAlias<Command extends RegistryCommand>(
+  { table, access }: RegistryQueryContext,
+  command: Command,
+): Command {
+  if (!('subject' in command) || command.kind.startsWith('delete')) return command
+  const alias = table.config(command.subject)?.alias ?? ''
+  if (alias === '') return command
+  const followed = { ...command, subject: qualifySubject(alias, contextOfSubject(command.subject)) }
+  access.check(followed)
+  return followed
+}

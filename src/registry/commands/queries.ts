@@ -1,0 +1,219 @@
+// The commands that only read. Each throws RegistryError.
+
+import { AclOperation } from '../../security/rights.ts'
+import { RegistryError, schemaNotFound } from '../errors.ts'
+import type { SubjectVersion } from '../model.ts'
+import type { RegistryTable } from '../state/table.ts'
+import {
+  contextOfSubject,
+  DEFAULT_CONTEXT,
+  GLOBAL_SCOPE,
+  isQualified,
+  joinSubject,
+} from '../subjects.ts'
+import { schemaIdProblem } from '../validation/subject-names.ts'
+import {
+  LATEST_VERSION,
+  type RegistryCommand,
+  type RegistryQueryKind,
+  type RegistryResult,
+} from './commands.ts'
+import {
+  followAlias,
+  isLiveVersion,
+  type RegistryQueryContext,
+  requireVersion,
+  requireVersions,
+} from './context.ts'
+import { listSchemas, listSubjects, passesDeletedFilter } from './lists.ts'
+import {
+  canonicalize,
+  compatibilityProblems,
+  inFormat,
+  matchingVersion,
+  withDataContract,
+} from './schemas.ts'
+
+/** Of the users of one id or version, which are sent in one piece. */
+const USAGES_MAX = 5000
+
+type Queries = {
+  readonly [Kind in RegistryQueryKind]: (
+    context: RegistryQueryContext,
+    command: RegistryCommand<Kind>,
+  ) => RegistryResult<Kind> | Promise<RegistryResult<Kind>>
+}
+
+const QUERIES: Queries = {
+  subjects: listSubjects,
+  schemas: listSchemas,
+
+  versions: ({ table }, command) => {
+    const versions = requireVersions(table, command.subject, command.deleted !== 'without')
+    const listed = versions.filter(({ deleted }) => passesDeletedFilter(command.deleted, deleted))
+    return sliced(listed, command).map(({ version }) => version)
+  },
+
+  version: (context, command) =>
+    inFormat(context, requireVersion(context.table, command, command.deleted), command.format),
+
+  withMetadata: (context, { subject, properties, deleted, format }) => {
+    const found = requireVersions(context.table, subject, deleted).findLast(({ metadata }) =>
+      properties.every(([key, value]) => metadata?.properties?.[key] === value),
+    )
+    if (found === undefined) throw schemaNotFound()
+    return inFormat(context, found, format)
+  },
+
+  referrers: ({ table, access }, command) => {
+    const ids = table
+      .referrers(requireVersion(table, command, true))
+      .filter((one) => !one.deleted && access.allows(AclOperation.describe, one.subject))
+      .map(({ id }) => id)
+    return usages(
+      [...new Set(ids)].toSorted((a, b) => a - b),
+      command,
+    )
+  },
+
+  byId: (context, command) => {
+    const found = context.access.firstReadable(versionsWithId(context.table, command))
+    const maxId = context.table.highestIds.get(contextOfSubject(found.subject))?.highest ?? 0
+    return inFormat(
+      context,
+      command.withMaxId === true ? { ...found, maxId } : found,
+      command.format,
+    )
+  },
+
+  byGuid: (context, { guid, format }) =>
+    inFormat(context, context.access.firstReadable(versionsWithGuid(context.table, guid)), format),
+
+  idsOfGuid: ({ table, access }, { guid }) => {
+    const versions = versionsWithGuid(table, guid)
+    access.firstReadable(versions)
+    const ids = versions
+      .filter(({ subject }) => access.allows(AclOperation.read, subject))
+      .map(({ subject, id }) => ({ context: contextOfSubject(subject), id }))
+    return [...new Map(ids.map((one) => [`${one.id} ${one.context}`, one])).values()]
+  },
+
+  subjectsOfId: (context, command) =>
+    usages([...new Set(usersOfId(context, command).map(({ subject }) => subject))], command),
+
+  versionsOfId: (context, command) =>
+    usages(usersOfId(context, command), command).map(({ subject, version }) => ({
+      subject,
+      version,
+    })),
+
+  lookUp: async (context, command) => {
+    requireVersions(context.table, command.subject, command.deleted)
+    const schema = await canonicalize(context, { ...command, lenient: true })
+    const found = matchingVersion(context.table, command, schema)
+    if (found === undefined) throw schemaNotFound()
+    return inFormat(context, found, command.format)
+  },
+
+  check: async (context, command) => {
+    const { table } = context
+    const { subject, version } = command
+    // A subject's first schema is compatible with the "latest" version.
+    const isFirst = version === LATEST_VERSION && !table.versions(subject).some(isLiveVersion)
+    const versions =
+      version === undefined || isFirst
+        ? undefined
+        : [requireVersion(table, { subject, version }, false)]
+    const schema = await canonicalize(context, { ...command, lenient: false })
+    return compatibilityProblems(
+      context,
+      subject,
+      withDataContract(table, command, schema),
+      versions,
+    )
+  },
+
+  config: ({ table }, { scope, inherit }) => {
+    if (inherit || scope === GLOBAL_SCOPE) return table.effectiveConfig(scope)
+    const config = table.config(scope)
+    if (config !== undefined) return config
+    throw new RegistryError(
+      'configNotSet',
+      `Subject '${scope}' does not have subject-level compatibility configured`,
+    )
+  },
+
+  mode: ({ table }, { scope, inherit }) => {
+    const mode = inherit || scope === GLOBAL_SCOPE ? table.effectiveMode(scope) : table.mode(scope)
+    if (mode !== undefined) return mode
+    throw new RegistryError(
+      'modeNotSet',
+      `Subject '${scope}' does not have subject-level mode configured`,
+    )
+  },
+
+  contexts: ({ table, access }, command) => {
+    const visible = [...table.contexts].filter((context) =>
+      access.allows(AclOperation.describe, joinSubject(context, '')),
+    )
+    const all = [DEFAULT_CONTEXT, ...visible.toSorted()]
+    return sliced(
+      all.filter((context) => context.startsWith(command.prefix)),
+      command,
+    )
+  },
+
+  validateId: ({ table }, question) => schemaIdProblem(table, question) ?? null,
+}
+
+export async function runRegistryQuery(
+  context: RegistryQueryContext,
+  command: RegistryCommand<RegistryQueryKind>,
+): Promise<unknown> {
+  return QUERIES[command.kind](context, followAlias(context, command) as never)
+}
+
+interface Slice {
+  readonly offset: number
+  readonly limit: number
+}
+
+const sliced = <Item>(items: readonly Item[], { offset, limit }: Slice): readonly Item[] =>
+  items.slice(offset, offset + limit)
+
+const usages = <Item>(items: readonly Item[], { offset, limit }: Slice): readonly Item[] =>
+  sliced(items, { offset, limit: Math.min(limit, USAGES_MAX) })
+
+/** A deserializer names its subject without a context, so an id that the default context lacks is looked for under that name elsewhere. */
+function versionsWithId(
+  table: RegistryTable,
+  { id, scope }: { readonly id: number; readonly scope: string },
+): readonly SubjectVersion[] {
+  const versions = table.withId(contextOfSubject(scope), id)
+  if (versions.length > 0) return versions
+  for (const context of scope === GLOBAL_SCOPE || isQualified(scope) ? [] : table.contexts) {
+    const elsewhere = table.withId(context, id)
+    if (elsewhere.some(({ subject }) => subject === joinSubject(context, scope))) return elsewhere
+  }
+  throw schemaNotFound(id)
+}
+
+function versionsWithGuid(table: RegistryTable, guid: string): readonly SubjectVersion[] {
+  const versions = table.withHash(guid).filter((one) => one.guid === guid)
+  if (versions.length === 0) throw schemaNotFound(guid)
+  return versions
+}
+
+function usersOfId(
+  { table, access }: RegistryQueryContext,
+  command: RegistryCommand<'subjectsOfId' | 'versionsOfId'>,
+): readonly SubjectVersion[] {
+  const versions = versionsWithId(table, command)
+  access.firstReadable(versions)
+  return versions
+    .filter((one) => command.deleted || !one.deleted)
+    .filter(({ subject }) => access.allows(AclOperation.describe, subject))
+    .toSorted((a, b) =>
+      a.subject === b.subject ? a.version - b.version : a.subject < b.subject ? -1 : 1,
+    )
+}

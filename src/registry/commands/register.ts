@@ -1,0 +1,213 @@
+// Decides a registration. An id stands for one content for ever: it is reused only for equal content, also in IMPORT mode.
+
+import {
+  asGuid,
+  contentDigest,
+  contentFingerprint,
+  isSameContent,
+  mergeMetadata,
+  mergeRuleSets,
+} from '../content.ts'
+import { RegistryError } from '../errors.ts'
+import { SCHEMA_ID_MAX, type SchemaContent, type SubjectVersion } from '../model.ts'
+import { nextSchemaId } from '../state/ids.ts'
+import type { RegistryRecord } from '../state/records.ts'
+import { entryBytes, type RegistryTable } from '../state/table.ts'
+import { contextOfSubject, DEFAULT_CONTEXT } from '../subjects.ts'
+import type { RegistryCommand, RegistryResult } from './commands.ts'
+import {
+  isLiveVersion,
+  type RegistryChangeContext,
+  type RegistryDecision,
+  type RegistryQueryContext,
+  requireWritable,
+} from './context.ts'
+import {
+  canonicalize,
+  compatibilityProblems,
+  inFormat,
+  matchingVersion,
+  withDataContract,
+} from './schemas.ts'
+
+type Register = RegistryCommand<'register'>
+type Registered = RegistryResult<'register'>
+type Placed = Pick<SubjectVersion, 'id' | 'version' | 'deleted'> & {
+  readonly guid?: string | undefined
+}
+
+/** Metadata and rules accumulate from the request and the config. */
+const CONTRACT_CHARACTERS_MAX = 256 * 1024
+
+const notPermitted = (message: string): RegistryError => new RegistryError('notPermitted', message)
+
+/** The result of a registration that repeats an earlier one. It needs no place in the queue of changes. Throws RegistryError. */
+export async function findRegistered(
+  context: RegistryQueryContext,
+  command: Register,
+): Promise<Registered | undefined> {
+  const { subject, input } = command
+  const { table } = context
+  const isImport = input.id !== undefined || table.effectiveMode(subject) === 'IMPORT'
+  if (isImport || input.schema === '' || table.versions(subject).length === 0) return undefined
+  const schema = await canonicalize(context, { ...command, lenient: true })
+  const found = matchingVersion(table, { ...command, deleted: false }, schema)
+  return found && { registered: await inFormat(context, found, command.format), isNew: false }
+}
+
+/** Throws RegistryError. */
+export async function decideRegister(
+  context: RegistryChangeContext,
+  command: Register,
+): Promise<RegistryDecision<Registered>> {
+  const { subject, input } = command
+  const isImport = context.table.effectiveMode(subject) === 'IMPORT'
+  if (isImport && input.id === undefined) {
+    throw notPermitted(`Subject ${subject} is in import mode, so a schema needs an id`)
+  }
+  if (!isImport && input.id !== undefined) {
+    throw notPermitted(`Subject ${subject} is not in import mode, so a schema cannot have an id`)
+  }
+  const { version, isNew } =
+    input.id === undefined
+      ? await nextVersion(context, command)
+      : await importedVersion(context, command, input.id)
+  const records = isNew ? recordsOfVersion(context, version) : []
+  return {
+    records,
+    result: { registered: await inFormat(context, version, command.format), isNew },
+  }
+}
+
+async function nextVersion(context: RegistryChangeContext, command: Register) {
+  const { table, floors } = context
+  const { subject, input } = command
+  const latest = table.versions(subject).findLast(isLiveVersion)
+  const isContractOnly = input.schema === '' && (input.metadata ?? input.ruleSet) !== undefined
+  const schema =
+    isContractOnly && latest !== undefined
+      ? { schemaType: latest.schemaType, schema: latest.schema, references: latest.references }
+      : await canonicalize(context, { ...command, lenient: false })
+  const existing = matchingVersion(table, { ...command, deleted: false }, schema)
+  if (existing !== undefined) return { version: existing, isNew: false }
+  requireWritable(table, subject)
+  const version = versionAfterLast(table, subject)
+  if (input.version !== undefined && input.version !== version) {
+    throw new RegistryError(
+      'invalidSchema',
+      `The next version of ${subject} is ${version}, not ${input.version}.`,
+    )
+  }
+  const content = withDataContract(table, command, schema)
+  const reasons = await compatibilityProblems(context, subject, content)
+  if (reasons.length > 0) {
+    throw new RegistryError(
+      'incompatibleSchema',
+      `Schema being registered is incompatible with an earlier schema for subject "${subject}", details: [${reasons.join('; ')}]`,
+    )
+  }
+  const schemaContext = contextOfSubject(subject)
+  const twin = table
+    .withHash(contentFingerprint(content))
+    .find((one) => contextOfSubject(one.subject) === schemaContext && isSameContent(one, content))
+  const id = twin?.id ?? nextSchemaId(table, floors, schemaContext)
+  if (id > SCHEMA_ID_MAX) {
+    throw notPermitted(`Context ${schemaContext} has used all schema ids; use another context.`)
+  }
+  const placed = { id, version, guid: twin?.guid, deleted: false }
+  return { version: newVersion(context, subject, content, placed), isNew: true }
+}
+
+/** Checks no compatibility, and inherits no metadata or rules. */
+async function importedVersion(context: RegistryChangeContext, command: Register, id: number) {
+  const { table } = context
+  const { subject, input } = command
+  const content = {
+    ...(await canonicalize(context, { ...command, lenient: true })),
+    metadata: mergeMetadata(input.metadata),
+    ruleSet: mergeRuleSets(input.ruleSet),
+  }
+  const schemaContext = contextOfSubject(subject)
+  const [owner] = table.withId(schemaContext, id)
+  if (owner !== undefined && !isSameContent(owner, content)) {
+    throw notPermitted(
+      `Overwrite new schema with id ${id} is not permitted: another schema has that id.`,
+    )
+  }
+  const retired = table.retiredDigest(schemaContext, id)
+  if (retired !== undefined && retired !== contentDigest(content)) {
+    throw notPermitted(
+      `Id ${id} belonged to another schema, which was deleted permanently. An id is never reused; import into another context.`,
+    )
+  }
+  const existing =
+    input.version === undefined
+      ? table.versions(subject).findLast((one) => one.id === id)
+      : table.version(subject, input.version)
+  if (existing !== undefined && existing.id !== id) {
+    throw notPermitted(
+      `Version ${existing.version} of ${subject} exists with the id ${existing.id}.`,
+    )
+  }
+  const deleted = input.deleted ?? false
+  // An import may undelete a version, but not delete one: that needs another ACL and a check of references.
+  if (existing !== undefined && (deleted || !existing.deleted)) {
+    return { version: existing, isNew: false }
+  }
+  const version = existing?.version ?? input.version ?? versionAfterLast(table, subject)
+  const placed = { id, version, guid: owner?.guid ?? input.guid, deleted }
+  return { version: newVersion(context, subject, content, placed), isNew: true }
+}
+
+function versionAfterLast(table: RegistryTable, subject: string): number {
+  const version = (table.versions(subject).at(-1)?.version ?? 0) + 1
+  if (version > SCHEMA_ID_MAX)
+    throw notPermitted(`Subject ${subject} has used all version numbers.`)
+  return version
+}
+
+function newVersion(
+  { table, nowMs }: RegistryChangeContext,
+  subject: string,
+  content: SchemaContent,
+  placed: Placed,
+): SubjectVersion {
+  const { schemaType, schema, references, metadata, ruleSet } = content
+  if (JSON.stringify([metadata, ruleSet]).length > CONTRACT_CHARACTERS_MAX) {
+    throw new RegistryError(
+      'schemaTooLarge',
+      `The metadata and rule set exceed ${CONTRACT_CHARACTERS_MAX} characters.`,
+    )
+  }
+  const isFree = (guid: string): boolean => {
+    const holder = table.withHash(guid).find((one) => one.guid === guid)
+    return holder === undefined || isSameContent(holder, content)
+  }
+  const hash = contentFingerprint(content)
+  // One text can be a schema of two types, and MD5 collisions can be constructed.
+  const guid = placed.guid ?? (isFree(hash) ? hash : asGuid(contentDigest(content)))
+  if (!isFree(guid)) throw notPermitted(`Another schema has the GUID ${guid}.`)
+  const { id, version, deleted } = placed
+  const fingerprint = guid === hash ? undefined : hash
+  return {
+    ...{ subject, version, id, guid, fingerprint, schemaType, references },
+    ...{ metadata, ruleSet, schema, ts: nowMs, deleted },
+  }
+}
+
+function recordsOfVersion(
+  { table, checkLimit }: RegistryChangeContext,
+  value: SubjectVersion,
+): RegistryRecord[] {
+  const { subject, version } = value
+  const context = contextOfSubject(subject)
+  checkLimit('chronik.schema.registry.versions.max', table.versions(subject).length + 1)
+  checkLimit('chronik.schema.registry.bytes.max', table.counts.bytes + entryBytes(subject, value))
+  if (!table.highestIds.has(context) && context !== DEFAULT_CONTEXT) {
+    const others = table.highestIds.size - (table.highestIds.has(DEFAULT_CONTEXT) ? 1 : 0)
+    checkLimit('chronik.schema.registry.contexts.max', others + 1)
+  }
+  const schema: RegistryRecord = { keytype: 'SCHEMA', key: { subject, version }, value }
+  if (context === DEFAULT_CONTEXT || table.contexts.has(context)) return [schema]
+  return [{ keytype: 'CONTEXT', key: { context }, value: { context } }, schema]
+}

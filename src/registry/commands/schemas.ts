@@ -1,0 +1,182 @@
+// The steps of commands that need a schema format: resolving references, canonical text, compatibility, and other output formats.
+
+import { SCHEMA_LIMITS } from '../../schemas/limits.ts'
+import type { ReferencedSchema, SchemaResult, SchemaSource } from '../../schemas/schema.ts'
+import { AclOperation } from '../../security/rights.ts'
+import { isSameJson, isSameSchema, mergeMetadata, mergeRuleSets } from '../content.ts'
+import { RegistryError } from '../errors.ts'
+import type { SchemaContent, SchemaReference, SubjectVersion } from '../model.ts'
+import { referencedSubject, type RegistryTable } from '../state/table.ts'
+import { LATEST_VERSION, type SchemaInput } from './commands.ts'
+import { isLiveVersion, type RegistryQueryContext } from './context.ts'
+
+/** The metadata property in which a client may state the version that it expects to register. */
+const VERSION_PROPERTY = 'confluent:version'
+
+const invalid = (message: string): RegistryError =>
+  new RegistryError('invalidSchema', `Invalid schema: ${message}`)
+
+function valueOf<Value>(result: SchemaResult<Value>): Value {
+  if (result.ok) return result.value
+  const { kind, message } = result.problem
+  throw kind === 'busy' ? new RegistryError('unavailable', message) : invalid(message)
+}
+
+const missingReference = ({ name, subject, version }: SchemaReference): RegistryError =>
+  invalid(`the reference ${name} names version ${version} of ${subject}, which does not exist`)
+
+/** The schema with all its direct and indirect references. Of two references with one name, the first counts. Throws RegistryError. */
+export function schemaSourceOf(
+  table: RegistryTable,
+  subject: string,
+  content: SchemaContent,
+): SchemaSource {
+  const references: ReferencedSchema[] = []
+  const names = new Set<string>()
+  const visit = (referrer: string, { references: direct }: SchemaContent): void => {
+    for (const reference of direct) {
+      if (names.has(reference.name)) continue
+      if (names.add(reference.name).size > SCHEMA_LIMITS.referencesMax) {
+        throw invalid(
+          `it has more than ${SCHEMA_LIMITS.referencesMax} references, counting indirect ones`,
+        )
+      }
+      const target = table.version(referencedSubject(referrer, reference), reference.version)
+      if (target === undefined) throw missingReference(reference)
+      if (target.schemaType !== content.schemaType) {
+        throw invalid(`the reference ${reference.name} is of type ${target.schemaType}`)
+      }
+      visit(target.subject, target)
+      references.push({ name: reference.name, text: target.schema })
+    }
+  }
+  visit(subject, content)
+  return { type: content.schemaType, text: content.schema, references }
+}
+
+export interface CanonicalizeOptions {
+  readonly subject: string
+  readonly input: SchemaInput
+  readonly normalize: boolean
+  /** For imports and look-ups: accepts soft-deleted references, and what other registries accept. */
+  readonly lenient: boolean
+}
+
+/** The input's schema as it is stored and compared, without metadata and rules. Throws RegistryError. */
+export async function canonicalize(
+  { table, access, formats }: RegistryQueryContext,
+  { subject, input, lenient, ...options }: CanonicalizeOptions,
+): Promise<SchemaContent> {
+  if (input.schema === '') throw invalid('the schema is empty')
+  const normalize = options.normalize || table.effectiveConfig(subject).normalize === true
+  const references = input.references.map((reference) => {
+    const target = referencedSubject(subject, reference)
+    access.require(AclOperation.read, target)
+    const found =
+      reference.version === LATEST_VERSION
+        ? table.versions(target).findLast(isLiveVersion)
+        : table.version(target, reference.version)
+    if (found === undefined || (found.deleted && !lenient)) throw missingReference(reference)
+    return { ...reference, version: found.version }
+  })
+  const given = { schemaType: input.schemaType, schema: input.schema, references }
+  // Serializers send the same schemas again and again. Stored text is canonical already.
+  if (!normalize && table.versions(subject).some((one) => isSameSchema(one, given))) return given
+  const parsed = valueOf(await formats.parse(schemaSourceOf(table, subject, given), { lenient }))
+  if (!normalize) return { ...given, schema: parsed.text }
+  const sorted = references.toSorted((a, b) => (a.name < b.name ? -1 : 1))
+  return { ...given, schema: parsed.normalized, references: sorted }
+}
+
+/** Adds the metadata and rules that a new version gets: the input's or else the latest version's, between those of the config. */
+export function withDataContract(
+  table: RegistryTable,
+  { subject, input }: Pick<CanonicalizeOptions, 'subject' | 'input'>,
+  schema: SchemaContent,
+): SchemaContent {
+  const config = table.effectiveConfig(subject)
+  const latest = table.versions(subject).findLast(isLiveVersion)
+  const metadata = input.metadata ?? withoutVersionProperty(latest?.metadata)
+  const ruleSet = input.ruleSet ?? latest?.ruleSet
+  return {
+    ...schema,
+    metadata: mergeMetadata(config.defaultMetadata, metadata, config.overrideMetadata),
+    ruleSet: mergeRuleSets(config.defaultRuleSet, ruleSet, config.overrideRuleSet),
+  }
+}
+
+function withoutVersionProperty(metadata: SchemaContent['metadata']): SchemaContent['metadata'] {
+  const { [VERSION_PROPERTY]: _, ...properties } = metadata?.properties ?? {}
+  return { ...metadata, properties }
+}
+
+/** The newest version that is this input. Metadata and rules count only if the input has them. */
+export function matchingVersion(
+  table: RegistryTable,
+  {
+    subject,
+    input,
+    deleted,
+  }: Pick<CanonicalizeOptions, 'subject' | 'input'> & { deleted: boolean },
+  schema: SchemaContent,
+): SubjectVersion | undefined {
+  const merged = withDataContract(table, { subject, input }, schema)
+  const agrees = (given: unknown, configured: unknown, stored: unknown): boolean =>
+    isSameJson(stored, given) || isSameJson(stored, configured)
+  const matches = table
+    .versions(subject)
+    .filter(
+      (one) =>
+        isSameSchema(one, schema) &&
+        (input.version === undefined || input.version === one.version) &&
+        (input.metadata === undefined ||
+          agrees(mergeMetadata(input.metadata), merged.metadata, one.metadata)) &&
+        (input.ruleSet === undefined ||
+          agrees(mergeRuleSets(input.ruleSet), merged.ruleSet, one.ruleSet)),
+    )
+  return matches.findLast(isLiveVersion) ?? (deleted ? matches.at(-1) : undefined)
+}
+
+/** Why the schema may not follow the given versions, by default the subject's live ones. Throws RegistryError. */
+export async function compatibilityProblems(
+  { table, formats }: RegistryQueryContext,
+  subject: string,
+  content: SchemaContent,
+  versions: readonly SubjectVersion[] = table.versions(subject).filter(isLiveVersion),
+): Promise<readonly string[]> {
+  const config = table.effectiveConfig(subject)
+  const { compatibilityLevel: level = 'BACKWARD', compatibilityGroup: group = '' } = config
+  if (level === 'NONE') return []
+  const groupOf = ({ metadata }: SchemaContent) =>
+    new Map(Object.entries(metadata?.properties ?? {})).get(group)
+  const compared = versions
+    .filter((one) => group === '' || groupOf(one) === groupOf(content))
+    .slice(level.endsWith('_TRANSITIVE') ? 0 : -1)
+  const schema = schemaSourceOf(table, subject, content)
+  const policy = config.compatibilityPolicy ?? 'STRICT'
+  // Newest first and a few at a time: the references of thousands of versions are not resolved in one turn of the event loop.
+  while (compared.length > 0) {
+    const earlier = compared
+      .splice(-VERSIONS_PER_CHECK)
+      .map((one) => ({ version: one.version, schema: schemaSourceOf(table, subject, one) }))
+    const found = valueOf(await formats.check({ schema, earlier, level, policy }))
+    if (found.length > 0) return found.map(({ message }) => message)
+  }
+  return []
+}
+
+const VERSIONS_PER_CHECK = 50
+
+/** Applies the `format` parameter. Throws RegistryError. */
+export async function inFormat<Version extends SubjectVersion>(
+  { table, formats }: RegistryQueryContext,
+  version: Version,
+  format: string | undefined,
+): Promise<Version> {
+  const applies =
+    (format === 'serialized' && version.schemaType === 'PROTOBUF') ||
+    (format === 'resolved' && version.schemaType === 'AVRO')
+  if (!applies) return version
+  const source = schemaSourceOf(table, version.subject, version)
+  return { ...version, schema: valueOf(await formats.render(source, format)) }
+}

@@ -1,0 +1,103 @@
+// The fixture never changes. `CHRONIK_WRITE_FIXTURE=registry node --test` of this file wrote it.
+
+import assert from 'node:assert/strict'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { ProtocolError } from '../protocol/errors.ts'
+import { contentDigest, contentFingerprint } from './content.ts'
+import type { SubjectVersion } from './model.ts'
+import { encodeRegistryRpc } from './rpc.ts'
+import { decodeRegistryRecord, encodeRegistryRecord, type RegistryRecord } from './state/records.ts'
+import { RegistryTable } from './state/table.ts'
+import { recordNamesOf } from './validation/subject-names.ts'
+
+const FIXTURE = join(import.meta.dirname, 'fixtures/level-11.json')
+
+function schema(subject: string, id: number, more: Partial<SubjectVersion> = {}): RegistryRecord {
+  const content = { schemaType: 'AVRO', schema: '"string"', references: [], ...more } as const
+  const guid = contentFingerprint(content)
+  const value = { subject, version: 1, id, guid, ts: 1_700_000_000_000, deleted: false, ...content }
+  return { keytype: 'SCHEMA', key: { subject, version: 1 }, value }
+}
+
+const RICH = {
+  schemaType: 'JSON',
+  schema: '{"$ref":"b"}',
+  references: [{ name: 'b', subject: 'b', version: 1 }],
+  metadata: { properties: { owner: 'me' } },
+  ruleSet: { domainRules: [{ name: 'positive', expr: 'x > 0' }] },
+} as const
+
+const RECORDS: readonly RegistryRecord[] = [
+  {
+    keytype: 'ID_FLOORS',
+    key: {},
+    value: { topicId: 't', contexts: { '.': 5 }, otherContexts: 1 },
+  },
+  schema('a', 5),
+  { keytype: 'CONTEXT', key: { context: '.eu' }, value: { context: '.eu' } },
+  schema(':.eu:a', 1, RICH),
+  { keytype: 'CONFIG', key: { subject: '' }, value: { compatibilityLevel: 'FULL' } },
+  { keytype: 'MODE', key: { subject: ':.eu:' }, value: { mode: 'IMPORT' } },
+  { keytype: 'DELETE_SUBJECT', key: { subject: 'a' }, value: { subject: 'a', version: 1 } },
+  { keytype: 'RETIRED_ID', key: { context: '.', id: 6 }, value: { digest: contentDigest(RICH) } },
+  { keytype: 'SCHEMA', key: { subject: 'gone', version: 1 }, value: null },
+]
+
+const text = (bytes: Uint8Array | null) => bytes && Buffer.from(bytes).toString()
+
+test('the records and RPCs of level 11 are read and written as they were', () => {
+  const asker = {
+    principal: { type: 'User', name: 'alice' },
+    clientHost: '::1',
+    listener: 'HTTP',
+  } as const
+  const written = {
+    records: RECORDS.map(encodeRegistryRecord).map(({ key, value }) => [text(key), text(value)]),
+    rpcs: [
+      encodeRegistryRpc({ command: { kind: 'byId', id: 1, scope: '' }, asker, timeoutMs: 1 }),
+      encodeRegistryRpc({ kind: 'result', result: [1], appliedTo: 2 }),
+      encodeRegistryRpc({ kind: 'error', code: 40401, message: 'no' }),
+      encodeRegistryRpc({ kind: 'retry' }),
+    ].map(text),
+  }
+  if (process.env['CHRONIK_WRITE_FIXTURE'] === 'registry') {
+    writeFileSync(FIXTURE, `${JSON.stringify(written, null, 2)}\n`, { flag: 'wx' })
+  }
+  const fixture = JSON.parse(readFileSync(FIXTURE, 'utf8')) as typeof written
+  assert.deepEqual(written, fixture)
+  const read = fixture.records.map(([key, value]) =>
+    decodeRegistryRecord({ key: Buffer.from(key!), value: value ? Buffer.from(value) : null }),
+  )
+  assert.deepEqual(JSON.parse(JSON.stringify(read)), RECORDS)
+})
+
+test('the table that a compacted log leaves still knows its highest id, and its size returns', () => {
+  const table = new RegistryTable()
+  for (const record of RECORDS.filter(({ keytype }) => keytype !== 'SCHEMA')) table.apply(record)
+  assert.equal(table.highestIds.get('.')?.highest, 6)
+  const { counts } = table
+  for (const record of RECORDS) table.apply(record)
+  assert.equal(table.version('a', 1)?.deleted, true)
+  for (const subject of ['a', ':.eu:a']) {
+    table.apply({ keytype: 'SCHEMA', key: { subject, version: 1 }, value: null })
+  }
+  assert.deepEqual(table.counts, counts)
+})
+
+test('an unknown key type is skipped, and a malformed record is reported', () => {
+  const decode = (key: string) =>
+    decodeRegistryRecord({ key: Buffer.from(key), value: Buffer.from('{}') })
+  assert.equal(decode('{"keytype":"NOOP"}'), undefined)
+  assert.throws(() => decode('{"keytype":"SCHEMA","subject":"a","version":1}'), ProtocolError)
+  assert.throws(() => decode('text'), ProtocolError)
+})
+
+test('record names of Protobuf schemas include nested messages', () => {
+  const proto =
+    'syntax = "proto3";\npackage shop;\n\nmessage A {\n  string s = 1 [json_name = "} message X {"];\n' +
+    '  enum E {\n    Z = 0;\n  }\n  message B {\n  }\n}\nmessage C {}\n'
+  const names = recordNamesOf({ schemaType: 'PROTOBUF', schema: proto, references: [] })
+  assert.deepEqual(names, ['shop.A', 'shop.A.B', 'shop.C'])
+})

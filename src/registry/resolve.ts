@@ -1,0 +1,48 @@
+// Fetches a record's schema with all its references, with the ACLs that a deserializer would need.
+
+import type { ReferencedSchema, SchemaSource } from '../schemas/schema.ts'
+import type { Asker } from '../security/authorizer.ts'
+import { RegistryError } from './errors.ts'
+import type { SubjectVersion } from './model.ts'
+import type { SchemaRegistry } from './registry.ts'
+import { referencedSubject } from './state/table.ts'
+import { GLOBAL_SCOPE } from './subjects.ts'
+
+/** `subject`, such as `orders-value` or `:.context:`, selects the context of an id. */
+export type SchemaAddress =
+  | { readonly id: number; readonly subject?: string | undefined }
+  | { readonly guid: string }
+
+/** Undefined: there is no such schema. Throws RegistryError. */
+export async function resolveRegisteredSchema(
+  registry: SchemaRegistry,
+  address: SchemaAddress,
+  asker: Asker,
+): Promise<SchemaSource | undefined> {
+  const references: ReferencedSchema[] = []
+  const names = new Set<string>()
+  const visit = async (referrer: SubjectVersion): Promise<void> => {
+    for (const reference of referrer.references) {
+      const { name, version } = reference
+      if (names.has(name)) continue
+      names.add(name)
+      const subject = referencedSubject(referrer.subject, reference)
+      const target = await registry.run({ kind: 'version', subject, version, deleted: true }, asker)
+      await visit(target)
+      references.push({ name, text: target.schema })
+    }
+  }
+  try {
+    const root = await ('guid' in address
+      ? registry.run({ kind: 'byGuid', guid: address.guid }, asker)
+      : registry.run(
+          { kind: 'byId', id: address.id, scope: address.subject ?? GLOBAL_SCOPE },
+          asker,
+        ))
+    await visit(root)
+    return { type: root.schemaType, text: root.schema, references }
+  } catch (error) {
+    if (error instanceof RegistryError && error.status === 404) return undefined
+    throw error
+  }
+}

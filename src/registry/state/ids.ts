@@ -1,0 +1,27 @@
+// Which id a context assigns next. A backup lags behind its cluster, so a restored registry skips the ids that the lost cluster may have
+// assigned after the backup: clients still cache those ids, and records may still carry them.
+
+import type { IdFloors } from './records.ts'
+import type { RegistryTable } from './table.ts'
+
+const RESTORE_LEAP = 100_000
+/** The leap grows with the age of the backup, so that a second restore of one backup also skips the ids of the first. */
+const MS_PER_SKIPPED_ID = 10_000
+
+/** The table's floors if they were written to this topic, and otherwise those to write first. `idleMs`: the age of the last record. */
+export function currentIdFloors(table: RegistryTable, topicId: string, idleMs: number): IdFloors {
+  const { floors } = table
+  if (floors === undefined) return { topicId, contexts: {}, otherContexts: 1 }
+  if (floors.topicId === topicId) return floors
+  const leap = RESTORE_LEAP + Math.floor(Math.max(0, idleMs) / MS_PER_SKIPPED_ID)
+  const contexts = [...table.highestIds.keys()].map(
+    (context) => [context, nextSchemaId(table, floors, context) + leap] as const,
+  )
+  const otherContexts = floors.otherContexts + leap
+  return { topicId, contexts: Object.fromEntries(contexts), otherContexts }
+}
+
+export function nextSchemaId(table: RegistryTable, floors: IdFloors, context: string): number {
+  const highest = table.highestIds.get(context)?.highest ?? 0
+  return Math.max(highest + 1, floors.contexts[context] ?? floors.otherContexts)
+}
