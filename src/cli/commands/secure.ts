@@ -9,6 +9,7 @@ import { usage } from '../../base/failure.ts'
 import { wholeNumber } from '../../base/given-values.ts'
 import { plural } from '../amounts.ts'
 import { clusterProblem, secretWeakness } from '../../server/cluster-options.ts'
+import { addNode } from '../secure/added-node.ts'
 import { ADMIN, CONFIG_FILE, nodeFiles, type SecuredNode } from '../secure/node-config.ts'
 import { SecureDirectory } from '../secure/secure-directory.ts'
 import { absolutePath, shownPath } from '../paths.ts'
@@ -27,6 +28,13 @@ configuration, its TLS certificate and its secrets.
 Examples:
   chronik secure init
   chronik secure init --node 10.0.0.1,kafka-1.example.com --node 10.0.0.2 --node 10.0.0.3 --target /etc/chronik`
+
+const nodeHelp = `
+The new node gets the ports, paths and secrets of the nodes in the directory, and joins their cluster at its first start.
+More names for its certificate may follow its address, separated by commas.
+
+Example:
+  chronik secure node 10.0.0.4,kafka-4.example.com`
 
 const clientHelp = `
 An SSL listener accepts the certificate if ssl.client.auth is requested or required and its truststore holds the CA
@@ -50,6 +58,10 @@ interface InitOptions extends DirectoryOptions {
   readonly raftPort: string
   readonly httpPort: string
   readonly secretFile?: string
+}
+
+interface NodeOptions extends DirectoryOptions {
+  readonly raftPort?: string
 }
 
 const realSecureWorld = (): SecureWorld => ({
@@ -82,6 +94,12 @@ export function command(world: () => SecureWorld = realSecureWorld): Command {
     )
     .addHelpText('after', initHelp)
     .action((given: InitOptions) => makeCluster(given, world()))
+  const node = withDirectory(new Command('node'))
+    .description('Creates the certificate and configuration of one more node.')
+    .argument('<hosts>')
+    .option('--raft-port <port>', `port for traffic between nodes (default: that of the other nodes, or ${PORTS.raft})`)
+    .addHelpText('after', nodeHelp)
+    .action((hosts: string, given: NodeOptions) => makeNode(hosts, given, world()))
   const client = withDirectory(new Command('client'))
     .description('Issues a client certificate for mTLS.')
     .argument('<name>')
@@ -93,6 +111,7 @@ export function command(world: () => SecureWorld = realSecureWorld): Command {
   return new Command('secure')
     .description('Sets up TLS, SASL authentication and ACLs for a cluster.')
     .addCommand(init)
+    .addCommand(node)
     .addCommand(client)
     .addCommand(renew)
 }
@@ -105,7 +124,7 @@ const withDirectory = (command: Command): Command =>
 async function makeCluster(given: InitOptions, world: SecureWorld): Promise<void> {
   const days = daysOf(given)
   const path = absolutePath(given.dir, world)
-  const hosts = (given.node ?? ['127.0.0.1']).map(hostsIn)
+  const hosts = (given.node ?? ['127.0.0.1']).map((text) => hostsIn(text, '--node'))
   const target = given.target === undefined ? undefined : absolutePath(given.target, world)
   const ports = portsOf(given)
   const peers = hosts.map(([host = ''], i) => ({ nodeId: i + 1, host, port: ports.raft }))
@@ -175,6 +194,26 @@ ${directory}/authority.pem as ca_file (docs/security.md):
   chronik acl add --user prometheus --allow describe --group '*'`
 }
 
+async function makeNode(text: string, given: NodeOptions, world: SecureWorld): Promise<void> {
+  const raftPort = given.raftPort === undefined ? undefined : portIn('--raft-port', given.raftPort)
+  const asked = { hosts: hostsIn(text, 'the node'), days: daysOf(given), raftPort }
+  const path = absolutePath(given.dir, world)
+  const directory = await SecureDirectory.existing(path)
+  const { number, target, changed } = await addNode(directory, asked, PORTS.raft)
+  const shown = (node: number): string => `${shownPath(path, world)}/node-${node}`
+  const first =
+    changed === undefined
+      ? ''
+      : `${shown(changed)} was standalone, and now has a Raft listener and a cluster secret. ` +
+        `${target === undefined ? 'Restart that node' : `Copy it to ${target} again, and restart that node,`} first.\n\n`
+  const start = target === undefined ? 'Start the node:' : `Copy ${shown(number)} to ${target} on the new machine, and start the node there:`
+  world.print(
+    `${shown(number)} holds the files for the new node. Add the settings that you have added on the other nodes, such as\n` +
+      `further listeners or an object store.\n\n${first}${start}\n` +
+      `  chronik start --config ${shellWord(`${target ?? shown(number)}/${CONFIG_FILE}`)}`,
+  )
+}
+
 async function makeClient(
   name: string,
   given: DirectoryOptions,
@@ -224,11 +263,16 @@ function daysOf({ days }: DirectoryOptions): number {
   throw usage(`--days: give a whole number up to ${DAYS_MAX}, the validity of the CA`)
 }
 
+function portIn(flag: string, text: string): number {
+  const port = wholeNumber(text, flag, 1)
+  if (port > 65_535) throw usage(`${flag}: ${text} is not a port; give 1 to 65535`)
+  return port
+}
+
 function portsOf(given: InitOptions): typeof PORTS {
   const flags = new Map<number, string>()
   const portOf = (flag: string, text: string): number => {
-    const port = wholeNumber(text, flag, 1)
-    if (port > 65_535) throw usage(`${flag}: ${text} is not a port; give 1 to 65535`)
+    const port = portIn(flag, text)
     const other = flags.get(port)
     if (other !== undefined)
       throw usage(`${other} and ${flag} are both ${port}; each needs its own port`)
@@ -255,7 +299,7 @@ function checkClient(name: string): void {
   )
 }
 
-function hostsIn(text: string): readonly string[] {
+function hostsIn(text: string, place: string): readonly string[] {
   const hosts = text
     .split(',')
     .map((host) => host.trim())
@@ -264,9 +308,9 @@ function hostsIn(text: string): readonly string[] {
   const wrong = hosts.find((host) => !/^([\w.*-]+|[\da-f]*:[\da-f:.]*:[\da-f:.]*)$/i.test(host))
   if (wrong !== undefined) {
     throw usage(
-      `--node: ${wrong} is not a valid host; give host names or IP addresses without ports`,
+      `${place}: ${wrong} is not a valid host; give host names or IP addresses without ports`,
     )
   }
-  if (hosts.length === 0) throw usage('--node: names no host')
+  if (hosts.length === 0) throw usage(`${place}: names no host`)
   return hosts
 }

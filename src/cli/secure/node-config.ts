@@ -1,4 +1,4 @@
-// The configuration of a node that lets in who belongs, and nobody else.
+// The configuration of a node with TLS, SASL authentication and ACLs.
 
 import { hostPort, isLoopback } from '../../base/hosts.ts'
 import type { Address } from '../../base/given-values.ts'
@@ -8,12 +8,19 @@ import type { NamedFile } from './client-files.ts'
 import { NODE_FILE } from './secure-directory.ts'
 
 export interface SecuredNode {
-  readonly nodeId: number
+  /** Absent: the cluster assigns it. */
+  readonly nodeId?: number
   /** Where clients reach it. */
   readonly kafka: Address
   readonly http: Address
-  /** All nodes; one alone has no peers. */
-  readonly peers: readonly ClusterPeer[]
+  /** The founders, if the node is one. A single founder is standalone. */
+  readonly peers?: readonly ClusterPeer[]
+  /** If the node joins a running cluster: its own Raft address, those of the members, and their `min.insync.replicas`. */
+  readonly joins?: {
+    readonly raft: Address
+    readonly members: readonly Address[]
+    readonly minInSync: string | undefined
+  }
   /** Where its files are when it runs. */
   readonly directory: string
   readonly dataDir: string
@@ -31,7 +38,7 @@ export const ADMIN = 'admin'
 export const CONFIG_FILE = 'chronik.toml'
 export const FIRST_USER_FILE = 'first-user'
 export const SECRET_FILE = 'secret'
-const TOKEN_FILE = 'http-token'
+export const TOKEN_FILE = 'http-token'
 
 /** What lies beside a node's certificate. */
 export function nodeFiles(node: SecuredNode, shared: SharedSecrets): readonly NamedFile[] {
@@ -39,19 +46,35 @@ export function nodeFiles(node: SecuredNode, shared: SharedSecrets): readonly Na
     { name: CONFIG_FILE, text: configText(node) },
     { name: FIRST_USER_FILE, text: `${ADMIN}:${shared.adminPassword}\n` },
     { name: TOKEN_FILE, text: `${shared.httpToken}\n` },
-    ...(node.peers.length > 1 ? [{ name: SECRET_FILE, text: `${shared.secret}\n` }] : []),
+    ...(node.peers?.length !== 1 ? [{ name: SECRET_FILE, text: `${shared.secret}\n` }] : []),
   ]
 }
 
-function configText({ nodeId, kafka, http, peers, directory, dataDir }: SecuredNode): string {
+/** A machine may resolve its own name to a loopback address, where no other machine reaches it. */
+const isHostName = (host: string): boolean => !isLoopback(host) && !/^[\d.]+$|:/.test(host)
+const bound = ({ port }: Address): Address => ({ host: '0.0.0.0', port })
+
+const secretLines = (directory: string): string[] => [
+  `cluster.secret.file = ${JSON.stringify(`${directory}/${SECRET_FILE}`)}`,
+  'chronik.cluster.encryption = "required"',
+]
+
+/** For a node that `peers` does not list. */
+export function raftLines(raft: Address, directory: string): string[] {
+  const listens = isHostName(raft.host)
+    ? [`raft = "${hostPort(bound(raft))}"`, `advertised.raft = "${hostPort(raft)}"`]
+    : [`raft = "${hostPort(raft)}"`]
+  return [...listens, ...secretLines(directory)]
+}
+
+function configText(node: SecuredNode): string {
+  const { nodeId, kafka, http, peers = [], joins, directory, dataDir } = node
   const file = (name: string): string => JSON.stringify(`${directory}/${name}`)
   const listener = (address: Address): string => JSON.stringify([`SASL_SSL://${hostPort(address)}`])
-  // A machine may know its own name as a loopback address, where nobody else reaches it.
-  const isName = !isLoopback(kafka.host) && !/^[\d.]+$|:/.test(kafka.host)
-  const bound = ({ port }: Address): Address => ({ host: '0.0.0.0', port })
+  const isName = isHostName(kafka.host)
   const own = peers.find((peer) => peer.nodeId === nodeId)
   return [
-    `node.id = ${nodeId}`,
+    ...(nodeId === undefined ? [] : [`node.id = ${nodeId}`]),
     `log.dirs = ${JSON.stringify(dataDir)}`,
     ...(isName
       ? [
@@ -65,9 +88,15 @@ function configText({ nodeId, kafka, http, peers, directory, dataDir }: SecuredN
       : [
           `peers = ${JSON.stringify(peersText(peers).split(','))}`,
           ...(isName ? [`raft = "${hostPort(bound(own))}"`] : []),
-          `cluster.secret.file = ${file(SECRET_FILE)}`,
-          'chronik.cluster.encryption = "required"',
+          ...secretLines(directory),
           'min.insync.replicas = 2',
+        ]),
+    ...(joins === undefined
+      ? []
+      : [
+          `join = ${JSON.stringify(joins.members.map(hostPort))}`,
+          ...raftLines(joins.raft, directory),
+          ...(joins.minInSync === undefined ? [] : [`min.insync.replicas = ${joins.minInSync}`]),
         ]),
     '',
     '# TLS, authentication and ACLs. The first user is created once, in a cluster that never had a user.',

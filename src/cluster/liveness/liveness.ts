@@ -27,6 +27,14 @@ import { LivePeer, type OwnNews, type PeerClaim, type ToldStatus } from './peer.
 import { ReadRounds } from './read-rounds.ts'
 import { VersionedList } from './versioned-list.ts'
 
+/**
+ * With more peers than this, an idle peer gets a heartbeat only every second interval, because the cost of heartbeats grows with the
+ * size of the cluster. Silence is still counted in intervals, so failures are detected as quickly.
+ */
+const FULL_RATE_PEERS_MAX = 4
+/** A peer that has not answered for more intervals than this gets every heartbeat again. */
+const IDLE_UNANSWERED_MAX = 3
+
 const NO_CLAIMS: ReadonlyMap<LogId, PeerClaim> = new Map()
 
 export class Liveness {
@@ -38,6 +46,7 @@ export class Liveness {
   readonly #rounds: ReadRounds
   #status: ToldStatus = { version: 0, bytes: new Uint8Array() }
   #sessions = 0
+  #ticks = 0
   #tick: Timer | undefined
   #flush: Timer | undefined
   #closed = false
@@ -322,12 +331,15 @@ export class Liveness {
 
   #onTick(): void {
     this.#schedule(this.#intervalMs)
+    this.#ticks += 1
+    const skipsIdle = this.#peers.size > FULL_RATE_PEERS_MAX && this.#ticks % 2 === 0
     for (const peer of this.#peers.values()) {
       if (peer.up && this.#isSilent(peer)) {
         peer.session = this.#newSession()
         this.#fellSilent(peer)
       }
       peer.unanswered += 1
+      if (skipsIdle && peer.unanswered <= IDLE_UNANSWERED_MAX && peer.isIdle(this.#own)) continue
       if (peer.boot !== undefined) this.#send(peer, !peer.up)
     }
     this.#remindOfContests()

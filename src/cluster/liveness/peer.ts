@@ -110,7 +110,7 @@ export class LivePeer {
   /** The last of them that was answered, and when the answer came. */
   answeredSeq = 0
   answeredMs = 0
-  /** Heartbeats that left since then. */
+  /** Heartbeat intervals of this node since then. */
   unanswered = 0
   /** The last answer before it fell silent on this connection. */
   #silentSinceMs = -Infinity
@@ -191,6 +191,12 @@ export class LivePeer {
     const { sent, objections } = this.pairing
     if (!this.#mayTell) return false
     return sent.claims < own.claims.version || sent.objections < objections.version
+  }
+
+  /** Nothing waits to be sent or answered. */
+  isIdle(own: OwnNews): boolean {
+    if (!this.#mayTell || this.awaitsRound || this.hasNews(own)) return false
+    return this.pairing.sent.status >= own.status.version
   }
 
   get #mayTell(): boolean {

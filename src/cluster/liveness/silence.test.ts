@@ -183,3 +183,17 @@ test('a short silence that ends with the connection says nothing of the next one
   await world.runFor(500)
   assert.equal(await isUpAfterCut(), true, 'it had come back on the same connection')
 })
+
+test('seven idle nodes send half as many heartbeats, and still detect silence within the timeout', async () => {
+  const world = await started({ nodes: 7 })
+  await world.runFor(500)
+  world.node(2).takeEvents()
+  const sentBefore = world.link(1, 2).frames
+  await world.runFor(2_000)
+  assert.equal(world.link(1, 2).frames - sentBefore, 10)
+  world.node(1).pause()
+  await world.runFor(700)
+  assert.deepEqual(world.node(2).takeEvents(), [])
+  await world.runFor(400)
+  assert.deepEqual(world.node(2).takeEvents(), ['down 1 silent'])
+})

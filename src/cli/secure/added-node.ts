@@ -1,0 +1,130 @@
+// The files of one more node for a cluster that `chronik secure init` has set up. Ports, paths and secrets are those of the nodes that
+// the directory has.
+
+import { Failure, usage } from '../../base/failure.ts'
+import { type Address, parseAddress } from '../../base/given-values.ts'
+import { hostPort, isLoopback } from '../../base/hosts.ts'
+import { isSameAddress } from '../../cluster/membership/member-list.ts'
+import { writePrivateFile } from '../../env/node/private-file.ts'
+import { randomText } from '../../env/node/random-text.ts'
+import { parsePeers } from '../options-cluster.ts'
+import { NodeDisk } from '../../env/node/node-disk.ts'
+import { readConfigFile } from '../options-file.ts'
+import { gather } from '../options-gather.ts'
+import {
+  ADMIN,
+  CONFIG_FILE,
+  FIRST_USER_FILE,
+  nodeFiles,
+  raftLines,
+  SECRET_FILE,
+  TOKEN_FILE,
+} from './node-config.ts'
+import type { SecureDirectory } from './secure-directory.ts'
+
+export interface AddedNode {
+  /** Of its directory, `node-N`. The cluster assigns the node id. */
+  readonly number: number
+  /** Where its directory is to be installed; undefined: it runs where it is. */
+  readonly target: string | undefined
+  /** The standalone node whose files got a Raft listener and a cluster secret. */
+  readonly changed: number | undefined
+}
+
+interface ExistingNode {
+  readonly number: number
+  readonly kafka: Address
+  readonly http: Address
+  /** Undefined: it is standalone. */
+  readonly raft: Address | undefined
+  readonly directory: string
+  readonly dataDir: string
+  readonly minInSync: string | undefined
+}
+
+/** `raftPort`: undefined for that of the other nodes. Fails with Failure. */
+export async function addNode(
+  directory: SecureDirectory,
+  given: { readonly hosts: readonly string[]; readonly days: number; readonly raftPort: number | undefined },
+  defaultRaftPort: number,
+): Promise<AddedNode> {
+  const nodes = await Promise.all((await directory.nodes()).map((n) => readNode(directory, n)))
+  const last = nodes.at(-1)
+  if (last === undefined) throw new Failure(`${directory.path} has the files of no node`)
+  const [host = ''] = given.hosts
+  const port = given.raftPort ?? last.raft?.port ?? defaultRaftPort
+  const join = nodes.map((node) => node.raft ?? { host: node.kafka.host, port })
+  const twin = nodes.find(({ kafka }) => isSameAddress(kafka, { host, port: last.kafka.port }))
+  if (twin !== undefined) {
+    throw usage(`${host} is the address of node-${twin.number}, whose files are in ${directory.nodePath(twin.number)}`)
+  }
+  if (isLoopback(host) !== isLoopback(last.kafka.host)) {
+    throw usage(`${host} and ${last.kafka.host} (node-${last.number}) can't reach each other: one is a loopback address`)
+  }
+  const secretOf = async (name: string): Promise<string> =>
+    (await required(directory, last.number, name)).trim()
+  const adminPassword = (await secretOf(FIRST_USER_FILE)).slice(`${ADMIN}:`.length)
+  const httpToken = await secretOf(TOKEN_FILE)
+  if (last.raft === undefined) await addRaftListener(directory, last, port)
+  const shared = { secret: await secretOf(SECRET_FILE), adminPassword, httpToken }
+  const number = last.number + 1
+  const target = last.directory === directory.nodePath(last.number) ? undefined : last.directory
+  const own = target ?? directory.nodePath(number)
+  const files = nodeFiles(
+    {
+      kafka: { host, port: last.kafka.port },
+      http: { host, port: last.http.port },
+      joins: { raft: { host, port }, members: join, minInSync: last.minInSync },
+      directory: own,
+      dataDir: target === undefined ? `${own}/data` : last.dataDir,
+    },
+    shared,
+  )
+  await directory.addNode(number, given, files)
+  return { number, target, changed: last.raft === undefined ? last.number : undefined }
+}
+
+/** The secret is written first, so the config never names a missing file. */
+async function addRaftListener(directory: SecureDirectory, node: ExistingNode, port: number): Promise<void> {
+  const path = directory.nodePath(node.number)
+  if ((await directory.readNodeFile(node.number, SECRET_FILE)) === undefined) {
+    await writePrivateFile(`${path}/${SECRET_FILE}`, `${randomText()}\n`)
+  }
+  const lines = raftLines({ host: node.kafka.host, port }, node.directory)
+  // Before the existing text, which may end in a TOML table.
+  const config = await required(directory, node.number, CONFIG_FILE)
+  await writePrivateFile(`${path}/${CONFIG_FILE}`, `${lines.join('\n')}\n${config}`)
+}
+
+async function required(directory: SecureDirectory, node: number, name: string): Promise<string> {
+  const text = await directory.readNodeFile(node, name)
+  if (text !== undefined) return text
+  throw new Failure(`${directory.nodePath(node)}/${name} is missing; copy it back from that node`)
+}
+
+async function readNode(directory: SecureDirectory, number: number): Promise<ExistingNode> {
+  const place = `${directory.nodePath(number)}/${CONFIG_FILE}`
+  const settings = gather({
+    ...{ flags: {}, sets: [], environment: {} },
+    file: await readConfigFile(place, new NodeDisk()),
+  })
+  const optional = (key: string): string | undefined => settings.get(key)?.text
+  const text = (key: string): string => {
+    const found = optional(key)
+    if (found === undefined) throw new Failure(`${place} does not set ${key}, which a new node copies`)
+    return found
+  }
+  const [listener = ''] = (optional('advertised.listeners') ?? text('listeners')).split(',')
+  const peers = optional('peers') === undefined ? [] : parsePeers({ text: text('peers'), place })
+  const listed = peers.find(({ nodeId }) => String(nodeId) === optional('node.id'))
+  const raft = optional('advertised.raft') ?? (listed && hostPort(listed)) ?? optional('raft')
+  return {
+    number,
+    kafka: parseAddress(listener.replace(/^\w+:\/\//, ''), place),
+    http: parseAddress(text('http'), place),
+    raft: raft === undefined ? undefined : parseAddress(raft, place),
+    directory: text('first.user.file').replace(/\/[^/]*$/, ''),
+    dataDir: text('log.dirs'),
+    minInSync: optional('min.insync.replicas'),
+  }
+}

@@ -1,0 +1,103 @@
+// The decisions on joins and removals, and the records that they write.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asNodeId, asOffset } from '../../base/brand.ts'
+import { KNOWN_LEVELS, Level } from '../../base/format-level.ts'
+import { firstRecords } from '../forming.ts'
+import { decodeMetadataRecord, encodeMetadataRecord, type MetadataRecord } from '../metadata-records.ts'
+import { decodeMetadataSnapshot, encodeMetadataSnapshot } from '../metadata-snapshot.ts'
+import { applyMetadata, EMPTY_METADATA } from '../metadata-state.ts'
+import { decideMemberChange, type JoinMember, type MemberChange } from './member-commands.ts'
+import { MEMBERS_MAX } from './member-image.ts'
+
+const id = asNodeId
+
+/** Founded by the nodes 1 to 3. */
+class Cluster {
+  voters = [1, 2, 3].map(id)
+  state = EMPTY_METADATA
+
+  constructor() {
+    const founders = this.voters.map((nodeId) => ({ nodeId, directoryId: `d${nodeId}` }))
+    this.apply(firstRecords('c', founders, Level.MEMBERSHIP))
+  }
+
+  apply(records: readonly MetadataRecord[]): void {
+    this.state = applyMetadata(this.state, records, asOffset(this.state.offset + 1))
+  }
+
+  /** The node id, or the error message. */
+  change(change: MemberChange): string {
+    const { changes, response } = decideMemberChange(this.state, change, this.voters)
+    this.apply(changes)
+    return response.errorMessage ?? String(response.nodeId)
+  }
+
+  join(directoryId: string, fields: Partial<JoinMember> = {}): string {
+    return this.change({
+      ...{ kind: 'join', nodeId: null, directoryId, raft: `${directoryId}:9192`, machine: null },
+      ...{ levels: KNOWN_LEVELS, listenerNames: [], usedIds: [], ...fields },
+    })
+  }
+}
+
+test('a directory gets one id, and neither ids nor directories of removed nodes come back', () => {
+  const cluster = new Cluster()
+  assert.deepEqual([cluster.join('a'), cluster.join('a'), cluster.join('b')], ['4', '4', '5'])
+  assert.match(cluster.join('a', { nodeId: id(9) }), /admitted as node 4, not as node 9/)
+  assert.match(cluster.join('x', { raft: 'A:9192' }), /is the address of node 4/)
+  assert.match(cluster.join('x', { nodeId: id(2) }), /belongs to another node/)
+  assert.match(cluster.change({ kind: 'remove', nodeId: id(5) }), /not marked as leaving/)
+  for (const kind of ['leave', 'remove', 'remove', 'leave'] as const) {
+    assert.equal(cluster.change({ kind, nodeId: id(5) }), '5')
+  }
+  assert.match(cluster.join('b'), /node 5, which has been removed/)
+  assert.match(cluster.join('x', { nodeId: id(5) }), /belongs to a removed node/)
+  assert.equal(cluster.join('x', { raft: 'b:9192' }), '6')
+  assert.equal(cluster.join('y', { usedIds: [id(7)] }), '8')
+  for (let i = cluster.state.members.size; i < MEMBERS_MAX; i++) cluster.join(`n${i}`)
+  assert.match(cluster.join('z'), /has 64 nodes/)
+  assert.equal(cluster.join('a'), '4')
+})
+
+test('a node leaves only if its replicas fit elsewhere, and is removed only when nothing depends on it', () => {
+  const cluster = new Cluster()
+  const topic = { name: 't', id: 'kX3tPq9WQ0mZr5uYf2bN1A', isInternal: false, configs: new Map() }
+  cluster.apply([{ type: 'topic', ...topic, assignments: [[id(1), id(2)]] }])
+  const [leave, stay, remove] = (['leave', 'stay', 'remove'] as const).map(
+    (kind) => (node: number) => cluster.change({ kind, nodeId: id(node) }),
+  )
+  assert.equal(leave!(3), '3')
+  assert.match(leave!(2), /1 node would remain, fewer than the replication factor of t\./)
+  assert.match(remove!(3), /still a metadata voter/)
+  assert.deepEqual([stay!(3), leave!(2)], ['3', '2'])
+  cluster.voters = [id(1), id(3)]
+  assert.match(remove!(2), /still holds a replica of t-0/)
+  cluster.apply([{ type: 'topicDeleted', topicId: topic.id }])
+  assert.equal(remove!(2), '2')
+  assert.deepEqual([...cluster.state.brokers.keys()].toSorted(), ['1', '3'])
+})
+
+test('a snapshot keeps members, their marks and removed ids', () => {
+  const cluster = new Cluster()
+  for (const directory of ['a', 'b']) cluster.join(directory)
+  cluster.change({ kind: 'setMachine', nodeId: id(1), machine: 'm' })
+  for (const node of [2, 5]) cluster.change({ kind: 'leave', nodeId: id(node) })
+  cluster.change({ kind: 'remove', nodeId: id(5) })
+  const { members, removedMembers, offset } = cluster.state
+  const restored = decodeMetadataSnapshot(encodeMetadataSnapshot(cluster.state), offset)
+  assert.deepEqual([restored.members, restored.removedMembers], [members, removedMembers])
+})
+
+test('member records have exactly these bytes', () => {
+  const node = { nodeId: id(4), directoryId: 'd' }
+  const records: Record<string, MetadataRecord> = {
+    '0020000000000004026404613a31026d0100': { type: 'member', ...node, raft: 'a:1', machine: 'm', leaving: true },
+    '0021000000000004026400': { type: 'memberRemoved', ...node },
+  }
+  for (const [hex, record] of Object.entries(records)) {
+    assert.equal(Buffer.from(encodeMetadataRecord(record)).toString('hex'), hex)
+    assert.deepEqual(decodeMetadataRecord(Buffer.from(hex, 'hex')), record)
+  }
+})
