@@ -91,8 +91,6 @@ export interface ControllerOptions {
    * them have registered must not go without a replica for ever. Absent: only nodes that have registered count.
    */
   readonly members?: readonly Voter[]
-  /** The voters of the metadata log, of both sets during a change; absent: `members`. */
-  readonly metadataVoters?: () => readonly NodeId[]
   /** Whether a node can be reached and is a good place for a new replica; absent: every one is. */
   readonly isUp?: (node: NodeId) => boolean
   /** The levels of formats that this build knows; others in tests. */
@@ -117,7 +115,7 @@ export class Controller implements MetadataView {
   readonly #configs: ConfigsInForce
   readonly #bounds: BoundLog
   readonly #isUp: (node: NodeId) => boolean
-  readonly #metadataVoters: () => readonly NodeId[]
+  readonly #founders: readonly NodeId[]
   readonly knownLevels: LevelRange
   readonly #buildOf: BuildOf
   readonly #machine: ReplicatedStateMachine<MetadataState, MetadataRecord>
@@ -136,13 +134,12 @@ export class Controller implements MetadataView {
     staticConfigs,
     clusterId,
     members = [],
-    metadataVoters = () => members.map((member) => member.nodeId),
     isUp = () => true,
     levels = KNOWN_LEVELS,
     buildOf = () => ({ levels, version: VERSION }),
   }: ControllerOptions) {
     this.#isUp = isUp
-    this.#metadataVoters = metadataVoters
+    this.#founders = members.map((member) => member.nodeId)
     this.knownLevels = levels
     this.#buildOf = buildOf
     this.#nodeId = nodeId
@@ -387,7 +384,7 @@ export class Controller implements MetadataView {
 
   async changeMember(change: MemberChange): Promise<MemberResult> {
     const outcome = await this.#machine.submit((state) =>
-      decideMemberChange(state, change, this.#metadataVoters()),
+      decideMemberChange(state, change, { founders: this.#founders, broker: this.brokerConfigs() }),
     )
     return outcome.kind === 'done' ? outcome.response : { ...notDone(outcome), nodeId: null }
   }

@@ -132,8 +132,14 @@ test('a client with a certificate gets in, also after all were renewed', async (
 test('one more node gets the ports, paths and secrets of the others, and joins them', async () => {
   const file = (name: string): string => readFileSync(join(folder, 'grown', name), 'utf8')
   await secure('init --dir grown --node a.example --kafka-port 9093 --target /etc/chronik')
-  assert.match(await secure('node 10.0.0.2 --dir grown'), /node-1 was standalone[^]*node-2 to \/etc\/chronik/)
-  assert.match(file('node-1/chronik.toml'), /^raft = "0.0.0.0:9192"\nadvertised.raft = "a.example:9192"$/m)
+  assert.match(
+    await secure('node 10.0.0.2 --dir grown'),
+    /node-1 was standalone[^]*node-2 to \/etc\/chronik/,
+  )
+  assert.match(
+    file('node-1/chronik.toml'),
+    /^raft = "0.0.0.0:9192"\nadvertised.raft = "a.example:9192"$/m,
+  )
   assert.doesNotMatch(await secure('node c.example,kafka.example --dir grown'), /standalone/)
   const config = file('node-3/chronik.toml')
   assert.match(config, /^join = \["a.example:9192","10.0.0.2:9192"\]$/m)
@@ -143,7 +149,10 @@ test('one more node gets the ports, paths and secrets of the others, and joins t
   for (const name of ['secret', 'first-user', 'http-token', 'authority.pem']) {
     assert.equal(file(`node-3/${name}`), file(`node-1/${name}`))
   }
-  assert.deepEqual(issuedTo(file('node-3/node.pem')).hosts.slice(0, 2), ['c.example', 'kafka.example'])
+  assert.deepEqual(issuedTo(file('node-3/node.pem')).hosts.slice(0, 2), [
+    'c.example',
+    'kafka.example',
+  ])
   assert.equal(await secure('node 10.0.0.2 --dir grown'), 'exit code 2')
   assert.equal(await secure('node 127.0.0.2 --dir grown'), 'exit code 2')
   assert.equal(await secure('node 10.0.0.9 --dir nowhere'), 'exit code 1')

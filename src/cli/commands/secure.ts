@@ -97,7 +97,10 @@ export function command(world: () => SecureWorld = realSecureWorld): Command {
   const node = withDirectory(new Command('node'))
     .description('Creates the certificate and configuration of one more node.')
     .argument('<hosts>')
-    .option('--raft-port <port>', `port for traffic between nodes (default: that of the other nodes, or ${PORTS.raft})`)
+    .option(
+      '--raft-port <port>',
+      `port for traffic between nodes (default: that of the other nodes, or ${PORTS.raft})`,
+    )
     .addHelpText('after', nodeHelp)
     .action((hosts: string, given: NodeOptions) => makeNode(hosts, given, world()))
   const client = withDirectory(new Command('client'))
@@ -206,7 +209,10 @@ async function makeNode(text: string, given: NodeOptions, world: SecureWorld): P
       ? ''
       : `${shown(changed)} was standalone, and now has a Raft listener and a cluster secret. ` +
         `${target === undefined ? 'Restart that node' : `Copy it to ${target} again, and restart that node,`} first.\n\n`
-  const start = target === undefined ? 'Start the node:' : `Copy ${shown(number)} to ${target} on the new machine, and start the node there:`
+  const start =
+    target === undefined
+      ? 'Start the node:'
+      : `Copy ${shown(number)} to ${target} on the new machine, and start the node there:`
   world.print(
     `${shown(number)} holds the files for the new node. Add the settings that you have added on the other nodes, such as\n` +
       `further listeners or an object store.\n\n${first}${start}\n` +

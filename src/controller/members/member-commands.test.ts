@@ -3,15 +3,21 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId, asOffset } from '../../base/brand.ts'
+import { resolveBrokerConfigs } from '../../base/config/resolve.ts'
 import { KNOWN_LEVELS, Level } from '../../base/format-level.ts'
 import { firstRecords } from '../forming.ts'
-import { decodeMetadataRecord, encodeMetadataRecord, type MetadataRecord } from '../metadata-records.ts'
+import {
+  decodeMetadataRecord,
+  encodeMetadataRecord,
+  type MetadataRecord,
+} from '../metadata-records.ts'
 import { decodeMetadataSnapshot, encodeMetadataSnapshot } from '../metadata-snapshot.ts'
 import { applyMetadata, EMPTY_METADATA } from '../metadata-state.ts'
 import { decideMemberChange, type JoinMember, type MemberChange } from './member-commands.ts'
 import { MEMBERS_MAX } from './member-image.ts'
 
 const id = asNodeId
+const broker = resolveBrokerConfigs({ staticBroker: new Map() })
 
 /** Founded by the nodes 1 to 3. */
 class Cluster {
@@ -29,7 +35,10 @@ class Cluster {
 
   /** The node id, or the error message. */
   change(change: MemberChange): string {
-    const { changes, response } = decideMemberChange(this.state, change, this.voters)
+    const { changes, response } = decideMemberChange(this.state, change, {
+      founders: this.voters,
+      broker,
+    })
     this.apply(changes)
     return response.errorMessage ?? String(response.nodeId)
   }
@@ -93,7 +102,13 @@ test('a snapshot keeps members, their marks and removed ids', () => {
 test('member records have exactly these bytes', () => {
   const node = { nodeId: id(4), directoryId: 'd' }
   const records: Record<string, MetadataRecord> = {
-    '0020000000000004026404613a31026d0100': { type: 'member', ...node, raft: 'a:1', machine: 'm', leaving: true },
+    '0020000000000004026404613a31026d0100': {
+      type: 'member',
+      ...node,
+      raft: 'a:1',
+      machine: 'm',
+      leaving: true,
+    },
     '0021000000000004026400': { type: 'memberRemoved', ...node },
   }
   for (const [hex, record] of Object.entries(records)) {

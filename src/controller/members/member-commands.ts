@@ -2,6 +2,7 @@
 // repeats it.
 
 import { asNodeId, type NodeId } from '../../base/brand.ts'
+import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { isKnown, Level, type LevelRange, rangeText } from '../../base/format-level.ts'
 import type { Decision } from '../../replicated/state-machine.ts'
 import { type CommandResult, DONE, failed } from '../commands.ts'
@@ -54,11 +55,10 @@ const refused = (...why: Parameters<typeof failed>): MemberDecision => ({
   response: { ...failed(...why), nodeId: null },
 })
 
-/** `metadataVoters`: the voters of the metadata log, of both sets during a change. */
 export function decideMemberChange(
   image: MetadataImage,
   change: MemberChange,
-  metadataVoters: readonly NodeId[],
+  { founders, broker }: { readonly founders: readonly NodeId[]; readonly broker: BrokerConfigs },
 ): MemberDecision {
   if (levelOf(image) < Level.MEMBERSHIP) {
     return refused(
@@ -79,7 +79,7 @@ export function decideMemberChange(
   }
   switch (change.kind) {
     case 'leave': {
-      const obstacle = known.leaving ? undefined : leaveObstacle(image, nodeId)
+      const obstacle = known.leaving ? undefined : leaveObstacle(image, nodeId, broker)
       if (obstacle !== undefined) return refused('INVALID_REPLICATION_FACTOR', obstacle)
       return change.validateOnly === true ? done(nodeId) : updated(known, { leaving: true })
     }
@@ -91,7 +91,7 @@ export function decideMemberChange(
       if (!known.leaving) {
         return refused('INVALID_REQUEST', `Node ${nodeId} is not marked as leaving.`)
       }
-      const obstacle = removalObstacle(image, nodeId, metadataVoters)
+      const obstacle = removalObstacle(image, nodeId, founders)
       if (obstacle !== undefined) return refused('REASSIGNMENT_IN_PROGRESS', obstacle)
       return done(nodeId, { type: 'memberRemoved', nodeId, directoryId: known.directoryId })
     }

@@ -1,21 +1,26 @@
 // When a node may begin to leave, and when it may be removed.
 
 import type { NodeId } from '../../base/brand.ts'
+import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import type { MetadataImage } from '../metadata-image.ts'
-import { isLeaving } from './member-image.ts'
+import { machineCount, placementNodes } from '../placement.ts'
+import { followsClusterSize } from '../reassignment/internal-replication.ts'
+import { holdersOf, nodeIdsOf, replicationFactorOf, targetOf } from '../reassignment/membership.ts'
 
 const TOPICS_NAMED_MAX = 5
 
 /** Why the other nodes could not take over the node's replicas; undefined: they can. */
-export function leaveObstacle(image: MetadataImage, nodeId: NodeId): string | undefined {
-  const staying = [...image.brokers.values()].filter(
-    (broker) => broker.nodeId !== nodeId && !isLeaving(image, broker.nodeId),
-  )
+export function leaveObstacle(
+  image: MetadataImage,
+  nodeId: NodeId,
+  broker: BrokerConfigs,
+): string | undefined {
+  const staying = placementNodes(image, () => true).filter((node) => node.nodeId !== nodeId)
   if (staying.length === 0) return `Node ${nodeId} can't be removed: no other node would remain.`
-  const machines = new Set(staying.map(({ nodeId: id }) => image.members.get(id)?.machine ?? id))
-    .size
+  const machines = machineCount(staying)
   const tooWide = [...image.topics.values()]
-    .filter(({ partitions }) => partitions.some(({ replicas }) => replicas.length > machines))
+    .filter((topic) => !followsClusterSize(topic, broker))
+    .filter(({ partitions }) => partitions.some((one) => replicationFactorOf(one) > machines))
     .map(({ name }) => name)
     .toSorted()
   if (tooWide.length === 0) return undefined
@@ -29,13 +34,16 @@ export function leaveObstacle(image: MetadataImage, nodeId: NodeId): string | un
   )
 }
 
-/** What still depends on a leaving node; undefined: nothing does. */
+/** What still depends on a leaving node; undefined: nothing does. `founders` vote on the metadata until a change is recorded. */
 export function removalObstacle(
   image: MetadataImage,
   nodeId: NodeId,
-  metadataVoters: readonly NodeId[],
+  founders: readonly NodeId[],
 ): string | undefined {
-  if (metadataVoters.includes(nodeId)) return `Node ${nodeId} is still a metadata voter.`
+  const group = image.metadataGroup
+  const voters =
+    group === undefined ? founders : nodeIdsOf([...holdersOf(group), ...targetOf(group)])
+  if (voters.includes(nodeId)) return `Node ${nodeId} is still a metadata voter.`
   for (const { name, partitions } of image.topics.values()) {
     const held = partitions.find(({ replicas }) => replicas.includes(nodeId))
     if (held !== undefined) return `Node ${nodeId} still holds a replica of ${name}-${held.index}.`

@@ -86,7 +86,7 @@ export class Admission {
       return refused(
         `${taken} belongs to node ${replaced.nodeId}, which has another data directory (${lost}). Start that node with its own ` +
           `directory, or give this one another ${resident === undefined ? 'id' : 'address'}. Only if that directory is permanently ` +
-          `lost, start once with --lost-directory ${lost}, or remove node ${replaced.nodeId} first.`,
+          `lost, start once with --lost-directory ${lost}: the node then replicates its data from the other nodes.`,
       )
     }
     if (isUp(replaced.nodeId)) return retry(`node ${replaced.nodeId} is still running`)
