@@ -19,7 +19,7 @@ import { internalTopicsIn, internalTopicSpec } from './internal-topics.ts'
 import { levelOf, METADATA_TOPIC } from './metadata-image.ts'
 import { type MetadataRecord, newTopicRecords } from './metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata-state.ts'
-import { checkAssignments, place, type Placement, type PlacementNode } from './placement.ts'
+import { checkAssignments, machineCount, oddQuorumSize, place, type Placement, type PlacementNode } from './placement.ts'
 import { restoringProblem } from './restoring-rules.ts'
 import { schemaValidationProblem } from './schema-validation-rules.ts'
 import { tieringProblem, type TieringRules } from './tiering-rules.ts'
@@ -100,18 +100,15 @@ function autoTopic({ broker, nodes }: DecisionContext): (name: string) => Create
       name,
       numPartitions: layout?.partitions ?? -1,
       replicationFactor:
-        layout === undefined ? -1 : internalReplicas(layout.replicationFactor, nodes.length),
+        layout === undefined ? -1 : internalReplicas(layout.replicationFactor, machineCount(nodes)),
       assignments: [],
       configs: [],
     }
   }
 }
 
-/** An even number of voters tolerates no more failures than one fewer. */
-function internalReplicas(configured: number, nodes: number): number {
-  if (configured !== -1) return configured
-  const most = Math.min(nodes, 5)
-  return most % 2 === 1 ? most : most - 1
+function internalReplicas(configured: number, machines: number): number {
+  return configured === -1 ? oddQuorumSize(machines) : configured
 }
 
 function defaultReplicas(configured: number, nodes: number): number {
@@ -244,7 +241,7 @@ function placeNew(
     count,
     replicationFactor:
       replicationFactor === -1
-        ? defaultReplicas(broker['default.replication.factor'], nodes.length)
+        ? defaultReplicas(broker['default.replication.factor'], machineCount(nodes))
         : replicationFactor,
   })
 }

@@ -44,7 +44,7 @@ export function chooseTopics(
     .filter((topic) => isBackedUp(topic) && (wanted?.has(topic.name) ?? true))
     .map(({ name, id, partitions, configs, isInternal }) => {
       const former = partitions[0]?.replicas.length ?? 1
-      // The replication factor can't be raised later.
+      // A topic that was on every node of a small cluster gets the usual replication factor in a larger one.
       const fitted = former >= brokers.size ? Math.max(former, REPLICAS_WANTED) : former
       return {
         name: renames.get(name) ?? name,
