@@ -19,7 +19,14 @@ import { internalTopicsIn, internalTopicSpec } from './internal-topics.ts'
 import { levelOf, METADATA_TOPIC } from './metadata-image.ts'
 import { type MetadataRecord, newTopicRecords } from './metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata-state.ts'
-import { checkAssignments, machineCount, oddQuorumSize, place, type Placement, type PlacementNode } from './placement.ts'
+import {
+  checkAssignments,
+  machineCount,
+  oddQuorumSize,
+  place,
+  type Placement,
+  type PlacementNode,
+} from './placement.ts'
 import { restoringProblem } from './restoring-rules.ts'
 import { schemaValidationProblem } from './schema-validation-rules.ts'
 import { tieringProblem, type TieringRules } from './tiering-rules.ts'
