@@ -4,6 +4,7 @@
 import { APIS, type KnownApi } from '../protocol/apis.ts'
 import { AclOperation, type NeedsOfEach } from '../security/rights.ts'
 import { consumerGroupApis } from './api-tables/consumer-group.ts'
+import { membershipApis } from './api-tables/membership.ts'
 import { shareFetchApis } from './api-tables/share-fetch.ts'
 import { shareGroupApis } from './api-tables/share-group.ts'
 import { transactionApis } from './api-tables/transaction.ts'
@@ -38,7 +39,6 @@ import { IncrementalAlterConfigsHandler } from './handlers/incremental-alter-con
 import { InitProducerIdHandler } from './handlers/init-producer-id.ts'
 import { ListConfigResourcesHandler } from './handlers/list-config-resources.ts'
 import { ListOffsetsHandler } from './handlers/list-offsets.ts'
-import { ListPartitionReassignmentsHandler } from './handlers/list-partition-reassignments.ts'
 import { MetadataHandler } from './handlers/metadata.ts'
 import { OffsetForLeaderEpochHandler } from './handlers/offset-for-leader-epoch.ts'
 import { ProduceHandler } from './handlers/produce.ts'
@@ -81,6 +81,7 @@ export function servedApis(services: Services): readonly ServedApi[] {
     ...consumerGroupApis(services),
     ...shareGroupApis(services),
     ...shareFetchApis(services),
+    ...membershipApis(services),
   }
   return byKey(table)
 }
@@ -193,11 +194,6 @@ function clusterApis(services: Services) {
       request: describe,
     }),
     ElectLeaders: served(APIS.ElectLeaders, new ElectLeadersHandler(services), { request: alter }),
-    ListPartitionReassignments: served(
-      APIS.ListPartitionReassignments,
-      new ListPartitionReassignmentsHandler(),
-      { request: describe },
-    ),
     DescribeClientQuotas: served(
       APIS.DescribeClientQuotas,
       new DescribeClientQuotasHandler(services),

@@ -4,6 +4,7 @@
 import type { AnyApi } from './message.ts'
 import { alterConfigs } from './messages/alter-configs.ts'
 import { CONSUMER_GROUP_APIS } from './families/consumer-group.ts'
+import { MEMBERSHIP_APIS } from './families/membership.ts'
 import { SHARE_FETCH_APIS } from './families/share-fetch.ts'
 import { SHARE_GROUP_APIS } from './families/share-group.ts'
 import { TRANSACTION_APIS } from './families/transaction.ts'
@@ -41,7 +42,6 @@ import { leaveGroup } from './messages/leave-group.ts'
 import { listConfigResources } from './messages/list-config-resources.ts'
 import { listGroups } from './messages/list-groups.ts'
 import { listOffsets } from './messages/list-offsets.ts'
-import { listPartitionReassignments } from './messages/list-partition-reassignments.ts'
 import { listTransactions } from './messages/list-transactions.ts'
 import { metadata } from './messages/metadata.ts'
 import { offsetCommit } from './messages/offset-commit.ts'
@@ -91,7 +91,6 @@ export const APIS = {
   DeleteGroups: deleteGroups,
   ElectLeaders: electLeaders,
   IncrementalAlterConfigs: incrementalAlterConfigs,
-  ListPartitionReassignments: listPartitionReassignments,
   OffsetDelete: offsetDelete,
   DescribeClientQuotas: describeClientQuotas,
   AlterClientQuotas: alterClientQuotas,
@@ -108,6 +107,7 @@ export const APIS = {
   ...CONSUMER_GROUP_APIS,
   ...SHARE_GROUP_APIS,
   ...SHARE_FETCH_APIS,
+  ...MEMBERSHIP_APIS,
 } as const satisfies Readonly<Record<string, AnyApi>>
 
 export type KnownApi = keyof typeof APIS

@@ -27,6 +27,8 @@ const CHANGES = {
   credentialsDeleted: ['user.delete', 'SCRAM credentials deleted', 'users'],
   quotasAltered: ['quota.alter', 'quotas changed', 'quotas'],
   leadersElected: ['leader.elect', 'preferred leaders elected', 'partitions'],
+  partitionsReassigned: ['partitions.reassign', 'partitions reassigned', 'partitions'],
+  nodesRemoved: ['node.remove', 'nodes marked as leaving', 'nodes'],
   featuresUpdated: ['feature.upgrade', 'features changed', 'features'],
 } as const satisfies Record<string, readonly [AuditAction, message: string, list: string]>
 

@@ -74,7 +74,7 @@ function fromStored(fields: Out<typeof stored>): GroupMembership {
   }
 }
 
-interface PartitionVoters {
+export interface PartitionVoters {
   readonly topicId: string
   readonly partitions: readonly { readonly index: number; readonly membership: GroupMembership }[]
 }

@@ -1,0 +1,55 @@
+// AlterPartitionReassignments: records the targets of partitions, or cancels their reassignments. The replicas move after the response.
+
+import { ErrorCode, errorMessage } from '../../../protocol/error-codes.ts'
+import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
+import type { alterPartitionReassignments } from '../../../protocol/messages/alter-partition-reassignments.ts'
+import type { ApiHandler } from '../../dispatcher.ts'
+import type { RequestContext } from '../../handler.ts'
+import type { Services } from '../../services.ts'
+import { logChange } from '../log-change.ts'
+
+type Request = RequestOf<typeof alterPartitionReassignments>
+type Response = ResponseInputOf<typeof alterPartitionReassignments>
+
+export class AlterPartitionReassignmentsHandler implements ApiHandler<Request, Response> {
+  readonly notes =
+    'A partition swaps one replica at a time, and only `chronik.reassignment.partitions.per.node.max` partitions of a node move at once. ' +
+    'A cancellation is a reassignment back to the original replicas, and is listed until it is complete. A target must not name a node ' +
+    'that is leaving, or two nodes of one machine.'
+  readonly #services: Services
+
+  constructor(services: Services) {
+    this.#services = services
+  }
+
+  async handle(context: RequestContext, request: Request): Promise<Response> {
+    const { topics, allowReplicationFactorChange } = request
+    const items = topics.flatMap(({ name: topic, partitions }) =>
+      partitions.map(({ partitionIndex: partition, replicas }) => ({ topic, partition, replicas })),
+    )
+    const results = await this.#services.controller.alterReassignments(items, { allowReplicationFactorChange })
+    const audited = items.map(({ topic, partition, replicas }, i) => {
+      const change = replicas === null ? 'cancelled' : `to ${replicas.join(' ')}`
+      return [`${topic}-${partition} ${change}`, results[i]!.errorCode] as const
+    })
+    logChange(this.#services, context, 'partitionsReassigned', audited)
+    let next = 0
+    const responses = topics.map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, ...results[next++]! })),
+    }))
+    // Clients look for another controller and retry only if the error is that of the whole request.
+    const isRetriable = results.length > 0 && results.every(({ errorCode }) => errorCode === ErrorCode.NOT_CONTROLLER)
+    if (isRetriable) return this.failed(request, ErrorCode.NOT_CONTROLLER)
+    return { throttleTimeMs: 0, allowReplicationFactorChange, errorCode: ErrorCode.NONE, errorMessage: null, responses }
+  }
+
+  failed({ topics, allowReplicationFactorChange }: Request, errorCode: ErrorCode): Response {
+    const error = { errorCode, errorMessage: errorMessage(errorCode) }
+    const responses = topics.map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, ...error })),
+    }))
+    return { throttleTimeMs: 0, allowReplicationFactorChange, ...error, responses }
+  }
+}

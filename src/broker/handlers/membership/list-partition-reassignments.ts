@@ -1,0 +1,61 @@
+// ListPartitionReassignments: the partitions that are moving, with the replicas that they still have to add and remove.
+
+import type { MetadataImage, PartitionImage } from '../../../controller/metadata-image.ts'
+import { addingReplicas, movingPartitions, removingReplicas } from '../../../controller/reassignment/membership.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
+import type { listPartitionReassignments } from '../../../protocol/messages/list-partition-reassignments.ts'
+import type { ApiHandler } from '../../dispatcher.ts'
+import type { RequestContext } from '../../handler.ts'
+import type { Services } from '../../services.ts'
+
+type Request = RequestOf<typeof listPartitionReassignments>
+type Response = ResponseInputOf<typeof listPartitionReassignments>
+
+export class ListPartitionReassignmentsHandler implements ApiHandler<Request, Response> {
+  readonly notes =
+    'The adding and removing replicas are those that remain: they shrink with each replica that is swapped. The list includes the ' +
+    'reassignments that the controller starts when a node leaves or the cluster grows.'
+  readonly #services: Services
+
+  constructor(services: Services) {
+    this.#services = services
+  }
+
+  async handle(_context: RequestContext, request: Request): Promise<Response> {
+    const { controller } = this.#services
+    // Tools take an empty list for completion, so it must not be older than a reassignment that another node has accepted.
+    const { errorCode, errorMessage } = await controller.catchUp()
+    if (errorCode !== ErrorCode.NONE) return { throttleTimeMs: 0, errorCode, errorMessage, topics: [] }
+    const byTopic = Map.groupBy(moving(controller.image, request), ([topic]) => topic)
+    const topics = Array.from(byTopic, ([name, found]) => ({
+      name,
+      partitions: found
+        .map(([, partition]) => ({
+          partitionIndex: partition.index,
+          replicas: partition.replicas,
+          addingReplicas: addingReplicas(partition),
+          removingReplicas: removingReplicas(partition),
+        }))
+        .toSorted((a, b) => a.partitionIndex - b.partitionIndex),
+    }))
+    return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, topics }
+  }
+
+  failed(_request: Request, errorCode: ErrorCode): Response {
+    return { throttleTimeMs: 0, errorCode, topics: [] }
+  }
+}
+
+/** Unknown topics and partitions are left out, as in Kafka. */
+function* moving(image: MetadataImage, { topics }: Request): Iterable<readonly [topic: string, PartitionImage]> {
+  if (topics === null) {
+    for (const { topic, partition } of movingPartitions(image)) yield [topic.name, partition]
+  }
+  for (const { name, partitionIndexes } of topics ?? []) {
+    for (const index of new Set(partitionIndexes)) {
+      const partition = image.topics.get(name)?.partitions[index]
+      if (partition?.membership?.reassignment !== undefined) yield [name, partition]
+    }
+  }
+}
