@@ -35,6 +35,7 @@ import { packagesSuite } from './suites/packages.ts'
 import { prometheusSuite } from './suites/prometheus.ts'
 import { quotasSuite } from './suites/quotas.ts'
 import { quickstartSuite } from './suites/quickstart.ts'
+import { reassignmentsSuite } from './suites/reassignments.ts'
 import { responsesSuite } from './suites/responses.ts'
 import { shareConsumersSuite } from './suites/share-consumers.ts'
 import { shareToolsSuite } from './suites/share-tools.ts'
@@ -48,6 +49,7 @@ const suites: readonly Suite[] = [
   ...librarySuites,
   toolsSuite,
   shareToolsSuite,
+  reassignmentsSuite,
   groupsSuite,
   transactionsSuite,
   consumerProtocolSuite,

@@ -13,9 +13,21 @@ import type { Services } from '../services.ts'
 export function membershipApis(services: Services) {
   const alter = { request: AclOperation.alter }
   return {
-    AlterReplicaLogDirs: served(APIS.AlterReplicaLogDirs, new AlterReplicaLogDirsHandler(services), alter),
-    AlterPartitionReassignments: served(APIS.AlterPartitionReassignments, new AlterPartitionReassignmentsHandler(services), alter),
-    ListPartitionReassignments: served(APIS.ListPartitionReassignments, new ListPartitionReassignmentsHandler(services), { request: AclOperation.describe }),
+    AlterReplicaLogDirs: served(
+      APIS.AlterReplicaLogDirs,
+      new AlterReplicaLogDirsHandler(services),
+      alter,
+    ),
+    AlterPartitionReassignments: served(
+      APIS.AlterPartitionReassignments,
+      new AlterPartitionReassignmentsHandler(services),
+      alter,
+    ),
+    ListPartitionReassignments: served(
+      APIS.ListPartitionReassignments,
+      new ListPartitionReassignmentsHandler(services),
+      { request: AclOperation.describe },
+    ),
     UnregisterBroker: served(APIS.UnregisterBroker, new UnregisterBrokerHandler(services), alter),
     AddRaftVoter: served(APIS.AddRaftVoter, new RaftVoterHandler(services, 'add'), alter),
     RemoveRaftVoter: served(APIS.RemoveRaftVoter, new RaftVoterHandler(services, 'remove'), alter),

@@ -288,16 +288,33 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
     { request: { resources: withDeadLetterTopic, validateOnly: true }, refused: [GROUP] },
   ],
   AlterReplicaLogDirs: [
-    { request: { dirs: [{ path: '/x', topics: [{ name: 'there', partitions: [0] }] }] }, refused: [CLUSTER] },
+    {
+      request: { dirs: [{ path: '/x', topics: [{ name: 'there', partitions: [0] }] }] },
+      refused: [CLUSTER],
+    },
   ],
   AlterPartitionReassignments: [
-    { request: { topics: [{ name: 'there', partitions: [{ partitionIndex: 0, replicas: [1] }] }] }, refused: [CLUSTER] },
+    {
+      request: { topics: [{ name: 'there', partitions: [{ partitionIndex: 0, replicas: [1] }] }] },
+      refused: [CLUSTER],
+    },
   ],
   UnregisterBroker: [{ request: { brokerId: 9 }, refused: [CLUSTER] }],
   AddRaftVoter: [
-    { request: { clusterId: null, timeoutMs: 9, voterId: 9, voterDirectoryId: ZERO_UUID, listeners: [] }, refused: [CLUSTER] },
+    {
+      request: {
+        clusterId: null,
+        timeoutMs: 9,
+        voterId: 9,
+        voterDirectoryId: ZERO_UUID,
+        listeners: [],
+      },
+      refused: [CLUSTER],
+    },
   ],
-  RemoveRaftVoter: [{ request: { clusterId: null, voterId: 9, voterDirectoryId: ZERO_UUID }, refused: [CLUSTER] }],
+  RemoveRaftVoter: [
+    { request: { clusterId: null, voterId: 9, voterDirectoryId: ZERO_UUID }, refused: [CLUSTER] },
+  ],
   ListPartitionReassignments: [{ request: { topics: null }, refused: [CLUSTER] }],
   OffsetDelete: [
     { request: { groupId: 'g', topics: [{ name: 'there', partitions }] }, refused: [GROUP] },
