@@ -53,9 +53,11 @@ export function lossStateOf(core: Core, stored: StoredShape): ReplicaState {
   return { term, suspect, led: leader !== undefined, end: left, torso }
 }
 
-/** A replica below its floor is one too: it would refuse its vote to every log that is left. */
-const isTorso = ({ end, floor }: Core, { tombstonesRemovedBelow }: StoredShape): boolean =>
-  end.offset < tombstonesRemovedBelow || (floor !== undefined && comparePositions(end, floor) < 0)
+/** A replica below its floor would refuse its vote to every log that is left. A suspect's floor goes when its loss is accepted. */
+function isTorso({ end, floor, suspect }: Core, { tombstonesRemovedBelow }: StoredShape): boolean {
+  if (end.offset < tombstonesRemovedBelow) return true
+  return !suspect && floor !== undefined && comparePositions(end, floor) < 0
+}
 
 /**
  * What the replica is to be told; nothing: it must not be taken for whole (any more). A torso goes first, and leaves a suspect: then

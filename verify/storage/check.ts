@@ -1,9 +1,15 @@
 // Compares a store that was just opened with what the model allows, byte for byte.
 
-import { asOffset } from '../../src/base/brand.ts'
+import { asLogId, asOffset } from '../../src/base/brand.ts'
 import type { Prng } from '../../src/env/sim/prng.ts'
 import type { Store, StoredLog } from '../../src/storage/store.ts'
-import { sameHardState, type Image, type LogModel, type StoreModel } from './model.ts'
+import {
+  sameHardState,
+  type Image,
+  type LogModel,
+  type ModelEpoch,
+  type StoreModel,
+} from './model.ts'
 
 export class FuzzFailure extends Error {
   override readonly name = 'FuzzFailure'
@@ -24,16 +30,26 @@ export async function checkRecovered(
   chance: Prng,
 ): Promise<void> {
   const found = [...store.logs()]
-  const ids = new Set<string>([...model.ids(), ...found.map((log) => log.id)])
+  const ids = new Set<string>([
+    ...model.ids(),
+    ...found.map((log) => log.id),
+    ...store.tombstones.keys(),
+  ])
   expect(new Set(found.map((log) => log.id)).size === found.length, 'two logs have one id')
   for (const id of ids) {
     const log = found.find((one) => one.id === id)
     const may = model.mayReturn(id)
+    const tombstone = store.tombstones.get(asLogId(id))
     if (log === undefined) {
       expect(may.orNone, `log ${id}, reported durable, is gone`)
-      model.recovered(id, undefined)
+      const isAllowed = model
+        .mayLeave(id)
+        .some((one) => (one && tombstone ? sameHardState(one, tombstone) : one === tombstone))
+      expect(isAllowed, `log ${id} left the tombstone ${JSON.stringify(tombstone)}`)
+      model.recovered(id, undefined, tombstone)
       continue
     }
+    expect(tombstone === undefined, `log ${id} has a tombstone too`)
     expect(store.get(log.id) === log, `get(${id}) finds another log`)
     const known = may.logs.find((one) => one.incarnation === log.incarnation)
     const allowed = may.logs.map((one) => one.incarnation).join()
@@ -99,6 +115,8 @@ function difference(image: Image, log: StoredLog, bytes: Uint8Array): string | u
   if (image.end !== log.end.offset) return 'another end'
   if (image.logStart !== log.logStart) return `log start ${image.logStart}`
   if (image.localStart !== Number(log.localStart)) return `local start ${image.localStart}`
+  if ((log.hardState.floor?.epoch ?? -1) < (image.floorEpoch ?? -1))
+    return 'reset without its floor'
   const epochs = describeEpochs(image.epochs)
   if (epochs !== describeEpochs(log.epochs.entries)) return `epochs ${epochs}`
   const expected = Buffer.concat(image.batches.map((batch) => batch.bytes))
@@ -166,8 +184,10 @@ function describeEnd(log: StoredLog): string {
   return `(${log.end.epoch}, ${log.end.offset})`
 }
 
-function describeEpochs(
-  entries: readonly { readonly epoch: number; readonly start: number }[],
-): string {
-  return `[${entries.map((entry) => `${entry.epoch}@${entry.start}`).join(' ')}]`
+function describeEpochs(entries: readonly ModelEpoch[]): string {
+  const texts = entries.map(({ epoch, start, voters }) => {
+    const members = voters?.members.map(({ directoryId }) => directoryId).join()
+    return `${epoch}@${start}${voters === undefined ? '' : `(${voters.toString()} in ${members})`}`
+  })
+  return `[${texts.join(' ')}]`
 }

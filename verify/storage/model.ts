@@ -1,11 +1,19 @@
 // What the fuzz knows: for each log the changes that the store accepted, in order, and how many of them it has reported
 // durable. After a crash the log must stand exactly as after some number of them, at least those.
 
+import type { VoterSet } from '../../src/base/voter-set.ts'
 import type { StoredHardState } from '../../src/storage/store.ts'
 
 export interface ModelPosition {
   readonly epoch: number
   readonly offset: number
+}
+
+export interface ModelEpoch {
+  readonly epoch: number
+  readonly start: number
+  /** Absent: inherited. */
+  readonly voters?: VoterSet
 }
 
 export interface ModelBatch {
@@ -17,13 +25,14 @@ export interface ModelBatch {
 
 export type ModelChange = { readonly turn: number } & (
   | { readonly kind: 'batch'; readonly batch: ModelBatch }
-  | { readonly kind: 'epoch'; readonly epoch: number }
+  | { readonly kind: 'epoch'; readonly epoch: number; readonly voters?: VoterSet }
   | { readonly kind: 'truncate'; readonly to: ModelPosition }
   | {
       readonly kind: 'install'
       readonly logStart: number
       readonly at: number
       readonly epochs: Image['epochs']
+      readonly floorEpoch?: number
     }
   | { readonly kind: 'log-start' | 'release'; readonly offset: number }
 )
@@ -40,7 +49,9 @@ const NAMED_BY_POSITION: { readonly [K in ModelChange['kind']]: boolean } = {
 
 /** The content of a log: an array of batches, and the law R1 table. Never changed, only replaced. */
 export interface Image {
-  readonly epochs: readonly { readonly epoch: number; readonly start: number }[]
+  readonly epochs: readonly ModelEpoch[]
+  /** The log was reset under a floor of this epoch: the hard state's floor is at least that (law R7). */
+  readonly floorEpoch?: number | undefined
   /** Those that are served: none lies wholly below the local start. */
   readonly batches: readonly ModelBatch[]
   readonly logStart: number
@@ -59,8 +70,11 @@ export function applyChange(image: Image, change: ModelChange): Image {
   switch (change.kind) {
     case 'batch':
       return { ...image, batches: [...image.batches, change.batch], end: change.batch.last + 1 }
-    case 'epoch':
-      return { ...image, epochs: [...image.epochs, { epoch: change.epoch, start: image.end }] }
+    case 'epoch': {
+      const voters = change.voters ?? image.epochs.at(-1)?.voters
+      const entry = { epoch: change.epoch, start: image.end, ...(voters && { voters }) }
+      return { ...image, epochs: [...image.epochs, entry] }
+    }
     case 'truncate': {
       const { epoch, offset } = change.to
       return {
@@ -73,7 +87,7 @@ export function applyChange(image: Image, change: ModelChange): Image {
     case 'install':
       return {
         ...{ epochs: change.epochs, batches: [], logStart: change.logStart },
-        ...{ localStart: change.at, end: change.at },
+        ...{ localStart: change.at, end: change.at, floorEpoch: change.floorEpoch },
       }
     case 'release':
       return {
@@ -116,6 +130,8 @@ export class LogModel {
   createDurable: boolean
   dropped = false
   dropDurable = false
+  /** What its drop leaves behind. */
+  tombstone: StoredHardState | undefined
   /** The one in force first, then those that may have become durable since. */
   hardStates: StoredHardState[]
   /** By position, what was saved there. */
@@ -230,18 +246,22 @@ export class LogModel {
     this.durableChanges = 0
     this.createDurable = true
     this.dropped = false
+    this.tombstone = undefined
     this.needsEpoch = true
     this.hardStates = [hardState]
   }
 }
 
 export function sameHardState(a: StoredHardState, b: StoredHardState): boolean {
-  return a.term === b.term && a.votedFor === b.votedFor && a.suspect === b.suspect
+  const sameFloor = a.floor?.epoch === b.floor?.epoch && a.floor?.offset === b.floor?.offset
+  return a.term === b.term && a.votedFor === b.votedFor && a.suspect === b.suspect && sameFloor
 }
 
 /** All logs; of each id the incarnations that may come back, oldest first. */
 export class StoreModel {
   readonly #logs = new Map<string, LogModel[]>()
+  /** Of ids that had no log at the last recovery. */
+  readonly #tombstones = new Map<string, StoredHardState>()
 
   /** The log that the store serves under this id. */
   live(id: string): LogModel | undefined {
@@ -278,7 +298,24 @@ export class StoreModel {
   }
 
   ids(): string[] {
-    return [...this.#logs.keys()]
+    return [...new Set([...this.#logs.keys(), ...this.#tombstones.keys()])]
+  }
+
+  /** The tombstone that the next creation of the id starts from. */
+  tombstone(id: string): StoredHardState | undefined {
+    const last = this.#logs.get(id)?.at(-1)
+    return last === undefined ? this.#tombstones.get(id) : last.tombstone
+  }
+
+  /** What a recovery that finds no log of the id may find instead: what one of the drops since the last durable creation left. */
+  mayLeave(id: string): (StoredHardState | undefined)[] {
+    const all = this.#logs.get(id) ?? []
+    const required = all.findLastIndex((log) => log.createDurable)
+    const left = all
+      .slice(Math.max(0, required))
+      .filter((log) => log.dropped)
+      .map((log) => log.tombstone)
+    return required < 0 ? [this.#tombstones.get(id), ...left] : left
   }
 
   /** The incarnations that a recovery may bring back, and whether none at all would be right too. */
@@ -293,7 +330,9 @@ export class StoreModel {
   }
 
   /** After a recovery: only this incarnation of the id, or none, is left. */
-  recovered(id: string, log: LogModel | undefined): void {
+  recovered(id: string, log: LogModel | undefined, tombstone?: StoredHardState): void {
+    if (tombstone === undefined) this.#tombstones.delete(id)
+    else this.#tombstones.set(id, tombstone)
     if (log === undefined) this.#logs.delete(id)
     else this.#logs.set(id, [log])
   }

@@ -12,7 +12,16 @@ import {
 } from '../../src/storage/store.ts'
 import { makeBatches } from './batches.ts'
 import { expect, FuzzFailure } from './check.ts'
-import { EMPTY, holds, lastEpoch, LogModel, type Image, type StoreModel } from './model.ts'
+import { drawTombstone, drawVoters, raiseFloor } from './membership.ts'
+import {
+  EMPTY,
+  holds,
+  lastEpoch,
+  LogModel,
+  sameHardState,
+  type Image,
+  type StoreModel,
+} from './model.ts'
 import { pickLogConfig, type Feature, type Plan } from './plan.ts'
 
 /** One life of the store, as the operations see it. */
@@ -65,8 +74,9 @@ export function append(large: boolean): Operation {
 
 export const startEpoch: Operation = (life, log, model) => {
   const epoch = unusedEpoch(life, model)
-  log.startEpoch(asLeaderEpoch(epoch))
-  model.accept({ kind: 'epoch', epoch, turn: life.turn() })
+  const drawn = drawVoters(life)
+  log.startEpoch(asLeaderEpoch(epoch), drawn.voters)
+  model.accept({ kind: 'epoch', epoch, ...drawn, turn: life.turn() })
   model.needsEpoch = false
   life.note(`epoch ${log.id} ${epoch}@${log.end.offset}`)
   expect(log.end.epoch === epoch, 'the end after an epoch start')
@@ -147,20 +157,25 @@ export const install: Operation = (life, log, model) => {
   const epochs = image.epochs.filter((entry) => entry.start <= at)
   const known = epochs.length
   for (let more = chance.below(3); more > 0 || epochs.length === 0; more--) {
+    const inherited = epochs.at(-1)?.voters
     epochs.push({
+      ...(inherited && { voters: inherited }),
+      ...drawVoters(life),
       epoch: unusedEpoch(life, model),
       start: chance.between(epochs.at(-1)?.start ?? 0, at),
     })
   }
-  const entries = epochs.map(({ epoch, start }) => ({
+  const entries = epochs.map(({ epoch, start, ...voters }) => ({
+    ...voters,
     epoch: asLeaderEpoch(epoch),
     start: asOffset(start),
   }))
   // The leader's bytes may begin above its log start.
   const isAbove = life.plan.features.has('release') && chance.chance(0.5)
   const logStart = isAbove ? chance.between(Math.min(epochs[0]!.start, at), at) : at
+  const floor = raiseFloor(life, log, model)
   log.install({ logStart: asOffset(logStart), begin: asOffset(at), epochs: entries })
-  model.accept({ kind: 'install', logStart, at, epochs, turn: life.turn() })
+  model.accept({ kind: 'install', logStart, at, epochs, ...floor, turn: life.turn() })
   // The leader's epoch goes on here; one that had bytes of its own before does not.
   model.needsEpoch = epochs.length === known
   life.note(`install ${log.id} at ${at} in epoch ${epochs.at(-1)?.epoch}`)
@@ -200,7 +215,7 @@ function appendStraddling(life: Life, log: StoredLog, model: LogModel): void {
 export const saveHardState: Operation = (life, log, model) => {
   const term = log.hardState.term + life.chance.between(1, 3)
   const votedFor = life.chance.chance(0.3) ? undefined : asNodeId(life.chance.below(5))
-  const state = { term, votedFor, suspect: life.chance.chance(0.2) }
+  const state = { ...log.hardState, term, votedFor, suspect: life.chance.chance(0.2) }
   log.saveHardState(state)
   model.saveHardState(state)
   life.note(`hard state ${log.id} ${term}`)
@@ -220,7 +235,8 @@ export function create(life: Life, id: string): void {
     return
   }
   expect(log.end.offset === 0 && log.end.epoch === -1, 'a new log is empty')
-  const hardState = log.hardState
+  const hardState = model.tombstone(id) ?? { term: 0, votedFor: undefined, suspect: false }
+  expect(sameHardState(log.hardState, hardState), 'a new log starts from its tombstone')
   const made = new LogModel(id, log.incarnation, {
     image: EMPTY,
     hardState,
@@ -236,7 +252,8 @@ export function create(life: Life, id: string): void {
 }
 
 export const drop: Operation = (life, log, model) => {
-  life.store.drop(log.id)
+  model.tombstone = drawTombstone(life, log)
+  life.store.drop(log.id, model.tombstone)
   model.dropped = true
   life.note(`drop ${log.id} ${log.incarnation}`)
   expect(life.store.get(log.id) === undefined, 'a dropped log is served')

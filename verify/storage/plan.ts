@@ -26,8 +26,10 @@ const DRAWN = [
 ] as const
 /** In every other seed, without a draw, so that the others stay what they were. */
 const ADDED = ['release'] as const
+/** Likewise in every third seed: voters, floors and tombstones. */
+const MEMBERSHIP = 'membership'
 /** Parts of the fuzz that a reproduction can leave out, to see whether they matter. */
-export const FEATURES = [...DRAWN, ...ADDED] as const
+export const FEATURES = [...DRAWN, ...ADDED, MEMBERSHIP] as const
 export type Feature = (typeof FEATURES)[number]
 
 export const CRASHES = ['kill', 'cut', 'kill, then cut'] as const
@@ -65,6 +67,7 @@ export function makePlan(chance: Prng, options: FuzzOptions): Plan {
   // Each seed has its own subset of the faults, sometimes none.
   const chosen: Feature[] = DRAWN.filter(() => chance.chance(0.75))
   if (options.seed % 2 === 0) chosen.push(...ADDED)
+  if (options.seed % 3 === 1) chosen.push(MEMBERSHIP)
   const rounds = chance.between(3, 8)
   const operations = chance.pick([10, 30, 60, 120])
   const journalFileBytes = chance.pick([8, 16, 32]) * 1024

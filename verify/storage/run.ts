@@ -208,9 +208,8 @@ class FuzzRun {
       await this.#crashInRecovery()
     }
     const store = await this.#recover()
-    if (this.#on('release') && store.level < Level.TIERS) {
-      await this.#await(store.raiseLevel(Level.TIERS))
-    }
+    const level = this.#on('membership') ? Level.MEMBERSHIP : this.#on('release') ? Level.TIERS : 0
+    if (store.level < level) await this.#await(store.raiseLevel(level))
     const life = this.#life(store)
     for (const log of store.logs()) operations.listen(life, log, this.#liveModel(log))
     if (chance.chance(0.75)) this.#fuse = new Fuse(chance, chance.pick([10, 100, 1_000]))

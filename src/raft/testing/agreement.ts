@@ -11,13 +11,14 @@ import { Violation } from './invariants.ts'
 export function haveAgreed(cluster: Cluster): boolean {
   const [leader, second] = cluster.leaders()
   if (leader === undefined || second !== undefined) return false
-  const { term, end, commit, logStart, established } = leader.raft
-  if (!established || comparePositions(commit, end) !== 0) return false
+  const { term, end, commit, logStart, established, voters } = leader.raft
+  if (!established || voters.isJoint || comparePositions(commit, end) !== 0) return false
   return cluster.nodes.every(({ raft, durable }) => {
     return (
       raft.term === term &&
       raft.leader === leader.id &&
       !raft.suspect &&
+      raft.voters.equals(voters) &&
       raft.logStart === logStart &&
       comparePositions(raft.end, end) === 0 &&
       comparePositions(raft.commit, end) === 0 &&
@@ -73,7 +74,7 @@ export function describeNode({ id, raft }: TestNode): string {
       `${node}:${state} (${match.epoch}, ${match.offset}) (${next.epoch}, ${next.offset})`,
   )
   return (
-    `${id} ${role} ${term} of ${leader ?? 'nobody'}, ${at}, start ${logStart}, due ${deadlineMs}` +
+    `${id} ${role} ${term} of ${leader ?? 'nobody'}, voters ${raft.voters.toString()}, ${at}, start ${logStart}, due ${deadlineMs}` +
     `${suspect ? ', suspect' : ''} ${followers.join(' ')}`
   )
 }

@@ -4,7 +4,7 @@
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, asNodeId, asOffset, type NodeId, type Offset } from '../../base/brand.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
-import { NOTHING } from '../durability.ts'
+import { type HardState, NOTHING } from '../durability.ts'
 import type { Effects, RaftEvent } from '../events.ts'
 import type { Message } from '../messages.ts'
 import { Raft, type RaftTiming } from '../raft.ts'
@@ -24,7 +24,7 @@ const KEYS = 6
 
 export interface ClusterOptions {
   readonly voters: number
-  /** How many more nodes have a replica, outside the initial configuration. */
+  /** How many more nodes have a replica. Every node outside the configuration is a learner. */
   readonly spares?: number
   readonly random?: () => number
   readonly variant?: Variant
@@ -56,7 +56,7 @@ export class Cluster {
     const length = options.voters + (options.spares ?? 0)
     this.nodes = Array.from({ length }, (_, i) => new TestNode(asNodeId(i + 1)))
     this.initialVoters = firstVoters(options.voters)
-    this.invariants = new Invariants(() => this.nodes)
+    this.invariants = new Invariants(() => this.nodes, this.initialVoters)
     for (const { id } of this.nodes) this.start(id)
   }
 
@@ -94,6 +94,8 @@ export class Cluster {
       nowMs: this.nowMs,
     })
     this.invariants.restarted(node.id)
+    const nodes = this.nodes.map((each) => each.id)
+    if (nodes.length > this.initialVoters.nodes.length) this.step(node, { kind: 'learners', nodes })
   }
 
   /** `kept`: how many of the operations that were not synced survive. */
@@ -116,6 +118,14 @@ export class Cluster {
     const state = { ...NO_VOTE, suspect: true }
     node.disk.wipe(this.#variant.damaged?.(state) ?? state)
     node.damaged = true
+  }
+
+  /** Law R7: nothing but the tombstone is left, from which the next start creates the replica again. */
+  deleteReplica(id: number, tombstone: HardState): void {
+    const node = this.node(id)
+    if (node.core !== undefined) this.crash(id)
+    this.note(`${id} deletes its replica`)
+    node.disk.wipe(this.#variant.tombstone?.(tombstone) ?? tombstone)
   }
 
   /** Law R5: it can't rely on its log any more, while it runs. */
@@ -286,8 +296,12 @@ export class Cluster {
     if (core.role === 'leader' && before.role !== 'leader') {
       this.note(`${node.id} leads ${core.term}`)
       this.invariants.leaderElected(node, asLeaderEpoch(core.term), before.end)
+      this.invariants.epochBegun(node, core)
     }
     this.#carryOut(node, effects)
+    if (core.established) {
+      this.invariants.deletionAnswered(core.logStartOnMajority(node.durable.logStart), core.term)
+    }
     this.#variant.after?.(node, this, event)
   }
 

@@ -4,9 +4,11 @@
 import type { LeaderEpoch, NodeId, Offset } from '../../base/brand.ts'
 import { EpochTable, NO_EPOCH } from '../../base/epoch-table.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
+import type { VoterSet } from '../../base/voter-set.ts'
 import { NOTHING } from '../durability.ts'
 import type { InstallPoint } from '../events.ts'
 import type { Message } from '../messages.ts'
+import type { Raft } from '../raft.ts'
 import type { JournalOp, StoredReplica, TestBatch } from './disk-model.ts'
 
 export class Violation extends Error {
@@ -44,8 +46,37 @@ export class Invariants {
       }
     | undefined
 
-  constructor(voters: () => readonly Watched[]) {
+  /** The configuration of each epoch, as its leader began it. */
+  readonly #configurations = new Map<LeaderEpoch, VoterSet>()
+  /** The greatest log start that a leader has seen on a majority, and its epoch. */
+  #deletionAnswered = { offset: 0 as Offset, epoch: NO_EPOCH }
+  /** How many changes of voters were committed to the end. */
+  voterChanges = 0
+
+  constructor(voters: () => readonly Watched[], initialVoters: VoterSet) {
     this.#voters = voters
+    this.#configurations.set(NO_EPOCH, initialVoters)
+  }
+
+  /** Laws R7 and R10, of a replica that was just elected. Its log start is in the core, and not yet in its storage. */
+  epochBegun({ id }: Watched, { term, voters, logStart }: Raft<TestBatch>): void {
+    check(voters.has(id), () => `${id} begins epoch ${term} with the voters ${voters.toString()}`)
+    this.#configurations.set(term, voters)
+    const { offset, epoch } = this.#deletionAnswered
+    check(
+      term < epoch || logStart >= offset,
+      () => `${id} serves deleted records, from ${logStart} to ${offset}`,
+    )
+  }
+
+  deletionAnswered(offset: Offset, epoch: LeaderEpoch): void {
+    if (offset > this.#deletionAnswered.offset) this.#deletionAnswered = { offset, epoch }
+  }
+
+  /** Counted here, so that a fault of `VoterSet` does not hide itself. */
+  #isQuorum(holders: readonly Watched[], epoch: LeaderEpoch): boolean {
+    const { sets } = this.#configurations.get(epoch)!
+    return sets.every((set) => holders.filter(({ id }) => set.includes(id)).length > set.length / 2)
   }
 
   get commit(): Position {
@@ -154,7 +185,7 @@ export class Invariants {
       (voter) => voter.damaged || (voter.id !== id && holdsSince(voter.durable, commit)),
     )
     check(
-      holders.length > voters.length / 2,
+      comparePositions(commit, NOTHING) === 0 || this.#isQuorum(holders, commit.epoch),
       () => `${id} begins anew, and ${show(commit)} is on ${holders.length} alone`,
     )
     this.#commits.delete(id)
@@ -175,6 +206,18 @@ export class Invariants {
           () => `${id} grants ${to} its vote in ${message.term} before that is durable`,
         )
         return
+      case 'append': {
+        if (this.#configurations.get(message.term)?.has(to) !== false) return
+        const { prev, starts, batches, commit } = message
+        if (starts.length + batches.length === 0) return
+        const epoch = starts.at(-1)?.epoch ?? prev.epoch
+        const end = { epoch, offset: batches.at(-1)?.nextOffset ?? prev.offset }
+        check(
+          comparePositions(end, commit) <= 0,
+          () => `${id} sends the learner ${to} the uncommitted ${show(end)}`,
+        )
+        return
+      }
       case 'ack':
         check(
           hardState.term >= message.term,
@@ -235,10 +278,12 @@ export class Invariants {
     const voters = this.#voters()
     const durable = voters.filter((voter) => voter.damaged || holdsSince(voter.durable, commit))
     check(
-      durable.length > voters.length / 2,
+      this.#isQuorum(durable, commit.epoch),
       () =>
         `${node.id} commits ${show(commit)}, durable on ${durable.map(({ id }) => id).join(', ')} alone`,
     )
+    const isJoint = ({ epoch }: Position): boolean => this.#configurations.get(epoch)!.isJoint
+    if (isJoint(this.#commit) && !isJoint(commit)) this.voterChanges++
     this.#commit = commit
     this.#committedEnd = commit.offset
     this.#committedEpochs = new EpochTable(
@@ -262,6 +307,7 @@ export class Invariants {
    * of them. Until there is one, others may take their places, and bring back what was counted as lost.
    */
   lossAccepted(voting: readonly Watched[]): void {
+    this.#deletionAnswered = { offset: 0 as Offset, epoch: NO_EPOCH }
     this.#beforeLoss ??= {
       commit: this.#commit,
       epochs: new EpochTable(this.#committedEpochs.entries),

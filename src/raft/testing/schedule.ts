@@ -7,6 +7,7 @@ import { Cluster } from './cluster.ts'
 import type { TestNode, Variant } from './test-node.ts'
 import { Violation } from './invariants.ts'
 import { Losing } from './losing.ts'
+import { Reconfiguring } from './reconfiguring.ts'
 
 /** Mulberry32: small, and good enough to spread schedules. Uniform in [0, 1). */
 export function randomOf(seed: number): () => number {
@@ -28,6 +29,8 @@ export interface ScheduleOptions {
   readonly losses?: boolean
   /** Replicas let go of what is committed, each by itself; nothing is compacted then. */
   readonly releases?: boolean
+  /** The voters change among five nodes, and removed replicas are deleted. */
+  readonly changes?: boolean
 }
 
 /** Throws Violation, or AssertionError from the core. Returns what happened. */
@@ -60,6 +63,8 @@ const ACTIONS = [
   ['fill', 0.5, 'fault'],
   ['fitness', 0.3, 'fault'],
   ['release', 3, 'releases'],
+  ['change-voters', 8, 'changes'],
+  ['delete-replica', 0.5, 'changes'],
 ] as const
 
 export type ActionName = (typeof ACTIONS)[number][0]
@@ -76,6 +81,7 @@ const ACCEPTED_MAX = 100
 class Schedule {
   readonly cluster: Cluster
   readonly #losses: Losing | undefined
+  readonly #changes: Reconfiguring | undefined
   readonly #random: () => number
   readonly #actions: { readonly weight: number; readonly act: Action }[]
   readonly #total: number
@@ -84,17 +90,26 @@ class Schedule {
   #active: TestNode | undefined
 
   constructor(options: ScheduleOptions) {
-    const { seed, variant, traced = false, losses = false, releases = false } = options
+    const {
+      seed,
+      variant,
+      traced = false,
+      losses = false,
+      releases = false,
+      changes = false,
+    } = options
     this.#releases = releases
     this.#random = randomOf(seed)
-    const voters = variant?.voters ?? (this.#chance(0.65) ? 3 : 5)
+    const voters = variant?.voters ?? (this.#chance(0.65) ? 3 : changes ? 1 : 5)
     this.cluster = new Cluster({
       voters,
+      spares: changes ? 5 - voters : 0,
       random: this.#random,
       traced,
       ...(variant === undefined ? {} : { variant }),
     })
     this.#losses = losses ? new Losing(this.cluster, this.#random) : undefined
+    this.#changes = changes ? new Reconfiguring(this.cluster, this.#random) : undefined
     this.#actions = this.#chosenActions(variant?.focus ?? {})
     this.#total = this.#actions.reduce((sum, { weight }) => sum + weight, 0)
     if (this.#chance(0.8)) this.cluster.connectAll()
@@ -104,6 +119,8 @@ class Schedule {
     if (this.#losses !== undefined && this.#chance(0.02) && this.#losses.accept()) return
     // Without a leader there is little to see.
     if (this.#chance(0.1) && this.cluster.leaders().length === 0 && this.#passTime()) return
+    // Each step of a change begins with a tick that is due at once.
+    if (this.#changes !== undefined && this.#chance(0.3) && this.#tickDueLeader()) return
     for (let tries = 0; tries < 10; tries++) if (this.#chosen()()) return
   }
 
@@ -142,7 +159,10 @@ class Schedule {
   #chosenActions(focus: Focus): { weight: number; act: Action }[] {
     const acts = this.#acts()
     const left = this.#releases ? 'compact' : 'release'
-    return ACTIONS.filter(([name]) => name !== left).map(([name, weight, kind]) => {
+    const actions = ACTIONS.filter(
+      ([name, , kind]) => name !== left && (kind !== 'changes' || this.#changes !== undefined),
+    )
+    return actions.map(([name, weight, kind]) => {
       const there = kind !== 'fault' || focus[name] !== undefined || this.#chance(0.6)
       const rate = weight * 4 ** (2 * this.#random() - 1) * (focus[name] ?? 1)
       return { weight: there ? rate : 0, act: acts[name] }
@@ -171,6 +191,8 @@ class Schedule {
       'log-start': () => this.#advanceLogStart(),
       compact: () => this.#compact(),
       release: () => this.#release(),
+      'change-voters': () => this.#changes?.change() ?? false,
+      'delete-replica': () => this.#deleteReplica(),
       fill: () => this.#fill(),
       fitness: () => this.#fitness(this.#node(), this.#chance(0.5)),
     }
@@ -227,6 +249,18 @@ class Schedule {
     const from = this.#chance(0.3) ? 0 : at
     for (const { id } of due.slice(from, at + 1)) this.cluster.tick(id)
     return due.length > 0
+  }
+
+  #tickDueLeader(): boolean {
+    const due = this.cluster.leaders().find(({ raft }) => raft.deadlineMs <= this.cluster.nowMs)
+    if (due !== undefined) this.cluster.tick(due.id)
+    return due !== undefined
+  }
+
+  #deleteReplica(): boolean {
+    const id = this.#changes?.deleteReplica()
+    if (id !== undefined) this.#comeBack(this.cluster.node(id))
+    return id !== undefined
   }
 
   #connect(): boolean {
@@ -309,6 +343,9 @@ class Schedule {
     const suspects = nodes.filter(
       ({ accepted, durable }) => accepted.hardState.suspect || durable.hardState.suspect,
     )
+    if (this.#changes !== undefined) {
+      return this.#changes.allowsDamage && suspects.every((suspect) => suspect === node)
+    }
     return suspects.includes(node) || suspects.length + 1 <= (nodes.length - 1) / 2
   }
 

@@ -43,6 +43,7 @@ export interface Variant {
   /** What the core is told to be durable. */
   readonly durable?: (node: TestNode) => StoredReplica
   readonly damaged?: (state: HardState) => HardState
+  readonly tombstone?: (state: HardState) => HardState
   /** What the core is told instead of its log's bytes. */
   readonly local?: Partial<LocalBytes>
   readonly after?: (node: TestNode, cluster: Cluster, event: RaftEvent<TestBatch>) => void

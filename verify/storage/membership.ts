@@ -1,0 +1,53 @@
+// What changes of voters add to the operations of the fuzz. Without the feature nothing is drawn, so that those seeds stay the same.
+
+import { asLeaderEpoch, asNodeId, asOffset } from '../../src/base/brand.ts'
+import type { Voter } from '../../src/base/voter.ts'
+import { VoterSet } from '../../src/base/voter-set.ts'
+import type { Prng } from '../../src/env/sim/prng.ts'
+import type { StoredHardState, StoredLog } from '../../src/storage/store.ts'
+import type { LogModel } from './model.ts'
+import type { Plan } from './plan.ts'
+
+interface Drawing {
+  readonly chance: Prng
+  readonly plan: Plan
+}
+
+const draws = ({ plan, chance }: Drawing, probability: number): boolean =>
+  plan.features.has('membership') && chance.chance(probability)
+
+/** The field of an epoch start: one set, a joint pair, or nothing. */
+export function drawVoters(life: Drawing): { readonly voters?: VoterSet } {
+  if (!draws(life, 0.4)) return {}
+  const { chance } = life
+  const set = (): Voter[] => {
+    const first = chance.below(5)
+    return Array.from({ length: chance.between(1, 5) }, (_, i) => ({
+      nodeId: asNodeId(first + i),
+      directoryId: `directory-of-node-${first + i}`,
+    }))
+  }
+  return { voters: new VoterSet(set(), chance.chance(0.5) ? set() : undefined) }
+}
+
+/** Before an install, as the Raft core does. Returns the field of the model's change. */
+export function raiseFloor(
+  life: Drawing,
+  log: StoredLog,
+  model: LogModel,
+): { readonly floorEpoch?: number } {
+  if (!draws(life, 0.7)) return {}
+  const state = withHigherFloor(life, log.hardState)
+  log.saveHardState(state)
+  model.saveHardState(state)
+  return { floorEpoch: state.floor.epoch }
+}
+
+export function drawTombstone(life: Drawing, log: StoredLog): StoredHardState | undefined {
+  return draws(life, 0.7) ? withHigherFloor(life, log.hardState) : undefined
+}
+
+function withHigherFloor({ chance }: Drawing, state: StoredHardState): Required<StoredHardState> {
+  const epoch = asLeaderEpoch((state.floor?.epoch ?? 0) + 1)
+  return { ...state, floor: { epoch, offset: asOffset(chance.below(1_000)) } }
+}
