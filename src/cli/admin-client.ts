@@ -15,17 +15,19 @@ import {
   HTTP_ENVIRONMENT,
   TOKEN_ENVIRONMENT,
 } from './access-variables.ts'
-import { encryptionHint, type Entry, entryOf, httpAddresses, LOGIN_HINT } from './admin-entry.ts'
-import { positive, type Address, parseAddress } from '../base/given-values.ts'
-import { commandConfigOf } from './cluster-access.ts'
-import { HTTP_PROPERTY } from './command-config.ts'
+import {
+  DEFAULT_HTTP,
+  encryptionHint,
+  type Entry,
+  httpTarget,
+  LOGIN_HINT,
+  TIMEOUT_DEFAULT_S,
+} from './admin-entry.ts'
+import { type Address, parseAddress } from '../base/given-values.ts'
 import type { DataWorld } from './data-world.ts'
 import { Failure } from '../base/failure.ts'
 import type { SecretReader } from './secret.ts'
 
-/** Where a development cluster of three answers. */
-const DEFAULT_HTTP = '127.0.0.1:6092,127.0.0.1:6093,127.0.0.1:6094'
-const TIMEOUT_DEFAULT_S = 10
 /** Status is answered from memory. */
 const HASTY_MS = 2000
 
@@ -109,15 +111,7 @@ export class AdminClient {
 
   /** Reads how to get in; asks nobody yet. */
   static async open(world: AdminWorld, access: AdminAccess): Promise<AdminClient> {
-    const timeoutMs = positive(access.timeout ?? `${TIMEOUT_DEFAULT_S}`, '--timeout') * 1000
-    const config = await commandConfigOf(world, access)
-    const fromEnvironment = world.environment[HTTP_ENVIRONMENT]
-    const elsewhere = fromEnvironment === undefined ? HTTP_PROPERTY : HTTP_ENVIRONMENT
-    const { addresses, scheme } = httpAddresses(
-      access.http ?? fromEnvironment ?? config?.http ?? DEFAULT_HTTP,
-      access.http === undefined ? elsewhere : '--http',
-    )
-    const entry = await entryOf(world, access, { scheme, config })
+    const { timeoutMs, addresses, entry } = await httpTarget(world, access)
     return new AdminClient(world, timeoutMs, { addresses, entry })
   }
 

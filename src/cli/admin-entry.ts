@@ -1,17 +1,46 @@
 // How the commands let themselves in over HTTP: with the token of the nodes, or as `--command-config` says it for Kafka's protocol, too:
 // whom to trust, a certificate, a user and a password.
 
-import { type Address, parseAddresses } from '../base/given-values.ts'
+import { type Address, parseAddresses, positive } from '../base/given-values.ts'
 import { Failure, usage } from '../base/failure.ts'
 import { hostPort, isLoopback } from '../base/hosts.ts'
 import type { ClientLogin } from '../client/login.ts'
 import type { HttpCall } from '../env/node/http-client.ts'
-import { COMMAND_CONFIG_ENVIRONMENT, TOKEN_ENVIRONMENT } from './access-variables.ts'
+import {
+  COMMAND_CONFIG_ENVIRONMENT,
+  HTTP_ENVIRONMENT,
+  TOKEN_ENVIRONMENT,
+} from './access-variables.ts'
 import type { AdminAccess, AdminWorld } from './admin-client.ts'
+import { commandConfigOf } from './cluster-access.ts'
 import { TRUSTSTORE_HINT } from './cluster-errors.ts'
-import type { CommandConfig } from './command-config.ts'
+import { type CommandConfig, HTTP_PROPERTY } from './command-config.ts'
 import { absolutePath } from './paths.ts'
 import { HTTP_TOKEN, readSecret } from './secret.ts'
+
+/** Where a development cluster of three answers. */
+export const DEFAULT_HTTP = '127.0.0.1:6092,127.0.0.1:6093,127.0.0.1:6094'
+export const TIMEOUT_DEFAULT_S = 10
+
+export interface HttpTarget {
+  readonly addresses: readonly Address[]
+  readonly entry: Entry
+  readonly timeoutMs: number
+}
+
+/** The nodes and credentials that the options, the environment and the command config name. */
+export async function httpTarget(world: AdminWorld, access: AdminAccess): Promise<HttpTarget> {
+  const timeoutMs = positive(access.timeout ?? `${TIMEOUT_DEFAULT_S}`, '--timeout') * 1000
+  const config = await commandConfigOf(world, access)
+  const fromEnvironment = world.environment[HTTP_ENVIRONMENT]
+  const elsewhere = fromEnvironment === undefined ? HTTP_PROPERTY : HTTP_ENVIRONMENT
+  const { addresses, scheme } = httpAddresses(
+    access.http ?? fromEnvironment ?? config?.http ?? DEFAULT_HTTP,
+    access.http === undefined ? elsewhere : '--http',
+  )
+  const entry = await entryOf(world, access, { scheme, config })
+  return { timeoutMs, addresses, entry }
+}
 
 type Scheme = 'http' | 'https'
 

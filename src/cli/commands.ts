@@ -28,6 +28,11 @@ export const commands: readonly CommandEntry[] = [
     summary: 'list, describe and abort transactions',
     load: () => import('./commands/transaction.ts'),
   },
+  {
+    name: 'schema',
+    summary: 'manage the schemas of the schema registry',
+    load: () => import('./commands/schema.ts'),
+  },
   { name: 'acl', summary: 'manage ACLs', load: () => import('./commands/acl.ts') },
   { name: 'user', summary: 'manage SASL users', load: () => import('./commands/user.ts') },
   {

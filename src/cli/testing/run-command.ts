@@ -17,6 +17,7 @@ import { command as group } from '../commands/group.ts'
 import { command as produce } from '../commands/produce.ts'
 import { command as quota } from '../commands/quota.ts'
 import { command as restore } from '../commands/restore.ts'
+import { command as schema } from '../commands/schema.ts'
 import { command as topic } from '../commands/topic.ts'
 import { command as user } from '../commands/user.ts'
 import { commands } from '../commands.ts'
@@ -105,7 +106,19 @@ async function run(
       return () => undefined
     },
   }
-  const modules = { acl, backup, bench, consume, group, produce, quota, restore, topic, user }
+  const modules = {
+    acl,
+    backup,
+    bench,
+    consume,
+    group,
+    produce,
+    quota,
+    restore,
+    schema,
+    topic,
+    user,
+  }
   const table = Object.entries(modules).map(([name, command]) => ({
     name,
     summary: commands.find((entry) => entry.name === name)?.summary ?? '',

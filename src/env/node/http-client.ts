@@ -6,7 +6,7 @@ import type { ConnectTls } from '../tls.ts'
 import { exchange } from './http-exchange.ts'
 
 export interface HttpCall {
-  readonly method: 'GET' | 'POST' | 'PATCH' | 'DELETE'
+  readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
   /** With the query. */
   readonly path: string
   /** Sent as JSON. */

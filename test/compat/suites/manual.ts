@@ -20,6 +20,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'docs/command-line.md': `echo '[{"id":"1"}]' > orders.json
     printf 'Prices of January;;\\n\\nArticle;Price\\nM5;1,50\\nM6;2,10\\n' > prices.csv
     printf '#!/bin/sh\\ncat >> shipped\\n' > ship.sh && chmod +x ship.sh
+    echo '{"type": "record", "name": "Order", "fields": []}' > order.avsc
     chronik topic create prices`,
   'docs/queues.md': '',
   'docs/operations.md': `chronik topic delete orders --yes
@@ -35,6 +36,7 @@ const PAGES: Readonly<Record<string, string>> = {
 const SKIPPED: Readonly<Record<string, string>> = {
   'chronik chaos leader-kill': 'starts a cluster of its own',
   'chronik dev kill 2': 'needs the cluster of npm start, on fixed ports',
+  'chronik schema import --from': 'needs another registry',
   'chronik cluster drain 2': 'needs several nodes',
   'chronik backup --bootstrap node1:9092 --http node1:6092 --store s3://': 'needs an S3 server',
 }

@@ -1,0 +1,205 @@
+// A client of a schema registry's REST API: this cluster's, or another one that is being imported.
+
+import { Failure, usage } from '../../base/failure.ts'
+import type { Address } from '../../base/given-values.ts'
+import { hostPort } from '../../base/hosts.ts'
+import { NetError } from '../../env/network.ts'
+import type { HttpAnswer, HttpCall } from '../../env/node/http-client.ts'
+import type { SchemaType } from '../../schemas/schema.ts'
+import type { AdminAccess, AdminWorld } from '../admin-client.ts'
+import { encryptionHint, type HttpTarget, httpTarget, LOGIN_HINT } from '../admin-entry.ts'
+import { absolutePath } from '../paths.ts'
+import { readSecret, USER_PASSWORD } from '../secret.ts'
+
+export interface ReferenceJson {
+  readonly name: string
+  readonly subject: string
+  readonly version: number
+}
+
+export interface SchemaJson {
+  /** Absent: Avro. */
+  readonly schemaType?: SchemaType
+  readonly schema: string
+  readonly references?: readonly ReferenceJson[]
+  readonly guid?: string
+  readonly metadata?: unknown
+  readonly ruleSet?: unknown
+}
+
+export interface VersionJson extends SchemaJson {
+  readonly subject: string
+  readonly version: number
+  readonly id: number
+  readonly deleted?: boolean
+}
+
+/** An error response of the registry. */
+export class RegistryRefusal extends Failure {
+  readonly status: number
+  /** Confluent's `error_code`. */
+  readonly errorCode: number
+
+  constructor(status: number, errorCode: number, message: string) {
+    super(message)
+    this.status = status
+    this.errorCode = errorCode
+  }
+}
+
+/** How to reach a registry of another cluster or vendor. */
+export interface ForeignRegistry {
+  readonly from: string
+  readonly fromUser?: string
+  readonly fromPasswordFile?: string
+  readonly fromCa?: string
+}
+
+interface Endpoint extends HttpTarget {
+  readonly basePath: string
+  /** What to do about a missing registry, and about missing credentials. */
+  readonly hints: { readonly address: string; readonly login: string }
+}
+
+const FOREIGN_TIMEOUT_MS = 60_000
+/** Longer than the registry may take to check a schema. */
+const CHANGE_TIMEOUT_MS_MIN = 30_000
+
+/** A subject as one segment of a path. */
+export const subjectSegment = (subject: string): string => encodeURIComponent(subject)
+
+export class RegistryClient {
+  readonly #callHttp: AdminWorld['callHttp']
+  readonly #endpoint: Endpoint
+  /** The one that answered last comes first. */
+  #addresses: readonly Address[]
+
+  private constructor({ callHttp }: AdminWorld, endpoint: Endpoint) {
+    this.#callHttp = callHttp
+    this.#endpoint = endpoint
+    this.#addresses = endpoint.addresses
+  }
+
+  /** The registry of the cluster that the command talks to. Sends nothing yet. */
+  static async open(world: AdminWorld, access: AdminAccess): Promise<RegistryClient> {
+    const hints = {
+      address: "give a node's HTTP address with --http host:port",
+      login: LOGIN_HINT,
+    }
+    const target = await httpTarget(world, access)
+    return new RegistryClient(world, { ...target, basePath: '/schema-registry', hints })
+  }
+
+  /** It never receives this cluster's credentials. */
+  static async foreign(world: AdminWorld, given: ForeignRegistry): Promise<RegistryClient> {
+    const url = URL.parse(given.from)
+    if (url === null || !['http:', 'https:'].includes(url.protocol)) {
+      throw usage('--from: give the URL of the registry, such as http://schemas:8081')
+    }
+    if (url.username !== '' || url.password !== '') {
+      throw usage('--from: give the credentials with --from-user and --from-password-file')
+    }
+    if ((given.fromUser === undefined) !== (given.fromPasswordFile === undefined)) {
+      throw usage('give both --from-user and --from-password-file')
+    }
+    const usesTls = url.protocol === 'https:'
+    if (given.fromCa !== undefined && !usesTls) throw usage('--from-ca needs an https:// URL')
+    const headers: Record<string, string> = {}
+    if (given.fromPasswordFile !== undefined) {
+      const absolute = (path: string): string => absolutePath(path, world)
+      const password = await readSecret(given.fromPasswordFile, USER_PASSWORD, {
+        ...world,
+        absolute,
+      })
+      headers['authorization'] =
+        `Basic ${Buffer.from(`${given.fromUser}:${password}`).toString('base64')}`
+    }
+    const tls =
+      given.fromCa === undefined ? {} : { authorities: await world.readFile(given.fromCa) }
+    const host = url.hostname.replace(/^\[(.*)\]$/, '$1')
+    const allow = (): void => undefined
+    return new RegistryClient(world, {
+      addresses: [{ host, port: url.port === '' ? (usesTls ? 443 : 80) : Number(url.port) }],
+      entry: { ...(usesTls ? { tls } : {}), headers, check: allow, checkSecrets: allow },
+      timeoutMs: FOREIGN_TIMEOUT_MS,
+      basePath: url.pathname.replace(/\/+$/, ''),
+      hints: {
+        address: "check --from; the URL of a Chronik node's HTTP port ends in /schema-registry",
+        login: 'the source requires authentication; give --from-user and --from-password-file',
+      },
+    })
+  }
+
+  /** Fails with RegistryRefusal, or with Failure if no registry answers. So do the other methods. */
+  get<T>(path: string): Promise<T> {
+    return this.send<T>('GET', path)
+  }
+
+  /** Undefined where the registry answers 404. */
+  async find<T>(path: string): Promise<T | undefined> {
+    try {
+      return await this.get<T>(path)
+    } catch (error) {
+      if (error instanceof RegistryRefusal && error.status === 404) return undefined
+      throw error
+    }
+  }
+
+  version(subject: string, version: number | 'latest', query = ''): Promise<VersionJson> {
+    return this.get(`/subjects/${subjectSegment(subject)}/versions/${version}${query}`)
+  }
+
+  /** Tries the next node where one is unavailable. A deletion of unknown outcome is not sent again. */
+  async send<T>(method: HttpCall['method'], path: string, body?: unknown): Promise<T> {
+    const { entry, basePath, hints } = this.#endpoint
+    const { tls, headers = {} } = entry
+    const timeoutMs = Math.max(
+      this.#endpoint.timeoutMs,
+      method === 'GET' ? 0 : CHANGE_TIMEOUT_MS_MIN,
+    )
+    const problems: string[] = []
+    for (const address of this.#addresses) {
+      entry.check(address)
+      try {
+        const call = { method, path: basePath + path, body, tls, headers, timeoutMs }
+        const value = this.#valueOf(await this.#callHttp(address, call), address)
+        this.#addresses = [address, ...this.#addresses.filter((other) => other !== address)]
+        return value as T
+      } catch (error) {
+        const isUnavailable = error instanceof RegistryRefusal && error.status >= 500
+        if (!isUnavailable && !(error instanceof NetError)) throw error
+        const hint = tls === undefined ? '' : encryptionHint(error.message)
+        problems.push(`${hostPort(address)}: ${error.message}${hint}`)
+        const wasNotSent = error instanceof NetError && error.code === 'ECONNREFUSED'
+        if (method === 'DELETE' && !wasNotSent) {
+          throw new Failure(`${problems.join('; ')}; the deletion may or may not have happened`)
+        }
+      }
+    }
+    throw new Failure(`no schema registry is available (${problems.join('; ')}); ${hints.address}`)
+  }
+
+  #valueOf({ status, body }: HttpAnswer, address: Address): unknown {
+    const { hints, entry } = this.#endpoint
+    if (status === 401 && entry.headers?.['authorization'] === undefined) {
+      throw new Failure(hints.login)
+    }
+    const value = parsed(body)
+    if (status === 200 && value !== undefined) return value
+    const { error_code: code, message } = (value ?? {}) as Record<string, unknown>
+    if (typeof code === 'number' && typeof message === 'string') {
+      throw new RegistryRefusal(status, code, message)
+    }
+    const at = hostPort(address)
+    if (status === 401 || status === 403) throw new Failure(`${at} refused the credentials`)
+    throw new Failure(`${at} is not a schema registry (HTTP status ${status}); ${hints.address}`)
+  }
+}
+
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return undefined
+  }
+}

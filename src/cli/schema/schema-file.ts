@@ -1,0 +1,84 @@
+// A schema as `chronik schema register` and `check` take it: a file or standard input, its type and its references.
+
+import { type Command, Option } from 'commander'
+import { Failure, usage } from '../../base/failure.ts'
+import { wholeNumber } from '../../base/given-values.ts'
+import type { SchemaType } from '../../schemas/schema.ts'
+import type { DataWorld } from '../data-world.ts'
+import { textOfFile } from '../text-encoding.ts'
+import type { ReferenceJson, RegistryClient, SchemaJson } from './registry-client.ts'
+
+export interface SchemaFileOptions {
+  readonly type?: string
+  readonly reference?: readonly string[]
+  readonly normalize?: boolean
+}
+
+/** More than any registry accepts. */
+const INPUT_BYTES_MAX = 4 * 1024 * 1024
+
+export function withSchemaFile(command: Command): Command {
+  return command
+    .argument('<subject>', 'the subject, such as orders-value')
+    .argument('<file>', 'the schema; - reads standard input')
+    .addOption(
+      new Option(
+        '--type <type>',
+        'the format (default: from the name or content of the file)',
+      ).choices(['avro', 'protobuf', 'json']),
+    )
+    .option(
+      '--reference <name=subject[:version]>',
+      'a type, import or $ref that another subject defines, by default in its latest version; repeatable',
+      (one: string, earlier: readonly string[] = []) => [...earlier, one],
+    )
+    .option('--normalize', 'normalize the schema first')
+}
+
+export async function readSchemaFile(
+  world: Pick<DataWorld, 'readFile' | 'input'>,
+  registry: RegistryClient,
+  { file, type, reference = [] }: SchemaFileOptions & { readonly file: string },
+): Promise<SchemaJson> {
+  const name = file === '-' ? 'standard input' : file
+  const schema = textOfFile(
+    await (file === '-' ? readAll(world.input) : world.readFile(file)),
+    name,
+  )
+  if (schema.trim() === '') throw new Failure(`${name} is empty`)
+  const references: ReferenceJson[] = []
+  for (const text of reference) references.push(await referenceOf(registry, text))
+  const schemaType = (type?.toUpperCase() as SchemaType | undefined) ?? typeOf(file, schema)
+  return { schemaType, schema, references }
+}
+
+async function readAll(input: DataWorld['input']): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = []
+  let bytes = 0
+  for await (const chunk of input) {
+    bytes += chunk.length
+    if (bytes > INPUT_BYTES_MAX) throw new Failure('standard input is too large for a schema')
+    chunks.push(chunk)
+  }
+  return Buffer.concat(chunks)
+}
+
+/** An Avro record is also a valid JSON Schema that accepts everything, so an unclear file is refused. */
+function typeOf(file: string, text: string): SchemaType {
+  if (/\.avsc$/i.test(file)) return 'AVRO'
+  if (/\.proto$/i.test(file) || /^\s*(syntax|edition)\s*=/m.test(text)) return 'PROTOBUF'
+  const isAvro = /"type"\s*:\s*"(record|enum|fixed)"/.test(text)
+  const isJson = /"\$schema"\s*:|"type"\s*:\s*"object"/.test(text)
+  if (isAvro !== isJson) return isAvro ? 'AVRO' : 'JSON'
+  throw usage("the schema's format is unclear; give --type avro, --type protobuf or --type json")
+}
+
+async function referenceOf(registry: RegistryClient, text: string): Promise<ReferenceJson> {
+  const [, name, subject, version] = /^([^=]+)=(.+?)(?::(\d+))?$/s.exec(text) ?? []
+  if (name === undefined || subject === undefined) {
+    throw usage(`--reference ${text}: write NAME=SUBJECT or NAME=SUBJECT:VERSION`)
+  }
+  if (version !== undefined)
+    return { name, subject, version: wholeNumber(version, '--reference', 1) }
+  return { name, subject, version: (await registry.version(subject, 'latest')).version }
+}
