@@ -4,6 +4,7 @@ import { API_PATH, CONSOLE_HEADER, NAME_IN_QUERY } from '../../src/admin/api-pat
 import type { AnswerOf, BodyOf, ParamsOf, QueryOf } from '../../src/admin/api/operation.ts'
 import type { Operations } from '../../src/admin/api/operations.ts'
 import { Cell } from '../live/cell.ts'
+import { REGISTRY_PATH } from './registry.ts'
 
 const TOKEN_KEY = 'chronik.token'
 
@@ -74,17 +75,32 @@ export class Api {
     return (answer.status === 204 ? undefined : await answer.json()) as AnswerOf<At<M, Path>>
   }
 
+  /** Reads from the schema registry. */
+  async registry<T>(path: string, query: Values, signal: AbortSignal): Promise<T> {
+    const answer = await this.#fetch(
+      'GET',
+      withQuery(REGISTRY_PATH + path, query),
+      undefined,
+      signal,
+    )
+    return (await answer.json()) as T
+  }
+
   /** Fails with ApiError. `target`: a path that is filled in, with its query. */
-  async ask(
+  ask(method: Method, target: string, body?: unknown, signal?: AbortSignal): Promise<Response> {
+    return this.#fetch(method, API_PATH + target, body, signal)
+  }
+
+  async #fetch(
     method: Method,
-    target: string,
-    body?: unknown,
-    signal?: AbortSignal,
+    url: string,
+    body: unknown,
+    signal: AbortSignal | undefined,
   ): Promise<Response> {
     const headers: Record<string, string> = { [CONSOLE_HEADER]: '1' }
     if (this.#token !== null) headers['authorization'] = `Bearer ${this.#token}`
     if (method !== 'GET') headers['content-type'] = 'application/json'
-    const answer = await fetch(API_PATH + target, {
+    const answer = await fetch(url, {
       method,
       headers,
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
@@ -102,8 +118,11 @@ export class Api {
 async function refusalOf(answer: Response): Promise<ApiError> {
   const text = await answer.text()
   try {
-    const { error } = JSON.parse(text) as { error: { code: string; message: string } }
-    return new ApiError(answer.status, error.code, error.message)
+    const body = JSON.parse(text) as
+      | { error: { code: string; message: string } }
+      | { error_code: number; message: string }
+    if ('error_code' in body) return new ApiError(answer.status, 'OTHER', body.message)
+    return new ApiError(answer.status, body.error.code, body.error.message)
   } catch {
     return new ApiError(answer.status, 'OTHER', text.slice(0, 300) || `status ${answer.status}`)
   }

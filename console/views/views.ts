@@ -10,6 +10,7 @@ import { Groups } from './groups.tsx'
 import { Messages } from './messages.tsx'
 import { Overview } from './overview.tsx'
 import { Quotas } from './quotas.tsx'
+import { Schemas } from './schemas.tsx'
 import { Topics } from './topics.tsx'
 import { Transactions } from './transactions.tsx'
 import { Users } from './users.tsx'
@@ -30,6 +31,7 @@ export const views: readonly View[] = [
   { path: 'messages', name: 'Messages', key: 'm', View: Messages },
   { path: 'groups', name: 'Consumer groups', key: 'g', View: Groups },
   { path: 'transactions', name: 'Transactions', key: 'r', View: Transactions },
+  { path: 'schemas', name: 'Schemas', key: 's', View: Schemas },
   { path: 'users', name: 'Users', key: 'u', View: Users },
   { path: 'acls', name: 'ACLs', key: 'a', View: Acls },
   { path: 'quotas', name: 'Quotas', key: 'q', View: Quotas },

@@ -1,0 +1,23 @@
+// What the console reads of the schema registry's REST API.
+
+export const REGISTRY_PATH = '/schema-registry'
+
+export interface SchemaVersion {
+  readonly subject: string
+  readonly version: number
+  readonly id: number
+  /** Absent: Avro. */
+  readonly schemaType?: 'AVRO' | 'PROTOBUF' | 'JSON'
+  readonly schema: string
+  readonly references?: readonly {
+    readonly name: string
+    readonly subject: string
+    readonly version: number
+  }[]
+  /** When it was registered, in milliseconds. */
+  readonly ts?: number
+}
+
+/** Browsers resolve the segments `.` and `..`, so those names get the prefix of the default context. */
+export const subjectSegment = (subject: string): string =>
+  encodeURIComponent(/^\.\.?$/.test(subject) ? `:.:${subject}` : subject)

@@ -1,0 +1,99 @@
+// The subjects of the schema registry with their latest versions. There may be 100,000, so the node filters them by prefix.
+
+import type { SchemaVersion } from '../api/registry.ts'
+import { changeQuery, href } from '../live/route.ts'
+import { useAnswer } from '../live/use-answer.ts'
+import { Name } from '../parts/name.tsx'
+import { Page } from '../parts/page.tsx'
+import { TypedSearch } from '../parts/search-form.tsx'
+import { type Column, SortedTable } from '../parts/sorting.tsx'
+import { Caveat, Empty, Loaded } from '../parts/state.tsx'
+import { count, moment, UNKNOWN } from '../words/format.ts'
+import { SCHEMA_TYPE_NAMES, Subject } from './subject.tsx'
+import type { ViewProps } from './views.ts'
+
+const AGAIN_MS = 30_000
+const ROWS_MAX = 200
+
+const COLUMNS: readonly Column<SchemaVersion>[] = [
+  {
+    title: 'Subject',
+    value: (one) => one.subject,
+    show: (one) => (
+      <a href={href(['schemas', one.subject])}>
+        <Name text={one.subject} />
+      </a>
+    ),
+  },
+  { title: 'Format', value: (one) => SCHEMA_TYPE_NAMES[one.schemaType ?? 'AVRO'] },
+  {
+    title: 'Latest version',
+    value: (one) => one.version,
+    show: (one) => one.version,
+    number: true,
+  },
+  { title: 'Schema ID', value: (one) => one.id, show: (one) => one.id, number: true },
+  {
+    title: 'Registered',
+    value: (one) => one.ts ?? null,
+    show: (one) => (one.ts === undefined ? UNKNOWN : moment(one.ts).slice(0, -4)),
+    minor: true,
+  },
+]
+
+export function Schemas({ path, query }: ViewProps) {
+  const [subject] = path
+  if (subject !== undefined) return <Subject subject={subject} query={query} />
+  return <List prefix={query['search'] ?? ''} />
+}
+
+function List({ prefix }: { readonly prefix: string }) {
+  const subjectPrefix = prefix.startsWith(':') ? prefix : `:*:${prefix}`
+  const latest = useAnswer(
+    `schemas ${prefix}`,
+    (api, signal) =>
+      api.registry<SchemaVersion[]>(
+        '/schemas',
+        { subjectPrefix, latestOnly: true, limit: ROWS_MAX + 1 },
+        signal,
+      ),
+    AGAIN_MS,
+  )
+  return (
+    <Page title="Schemas">
+      <div class="tools">
+        <TypedSearch
+          label="Find subjects by prefix"
+          value={prefix}
+          done={(text) => changeQuery(['schemas'], { search: text })}
+        />
+      </div>
+      <Loaded answer={latest}>
+        {(rows) =>
+          rows.length === 0 ? (
+            <Empty
+              title={prefix === '' ? 'There are no subjects yet' : 'No subject begins with that'}
+            >
+              Point your serializers at <code>{location.origin}/schema-registry</code>, or run{' '}
+              <code>chronik schema register</code>.
+            </Empty>
+          ) : (
+            <>
+              {rows.length > ROWS_MAX && (
+                <Caveat>
+                  These are the first {count(ROWS_MAX)} subjects. Search to see others.
+                </Caveat>
+              )}
+              <SortedTable
+                label="Subjects"
+                columns={COLUMNS}
+                rows={rows.slice(0, ROWS_MAX)}
+                keyOf={({ subject }) => subject}
+              />
+            </>
+          )
+        }
+      </Loaded>
+    </Page>
+  )
+}
