@@ -12,19 +12,30 @@ import type {
 import type { LogId, NodeId } from '../base/brand.ts'
 import type { MetadataView } from '../controller/metadata-view.ts'
 import { logIdOf, METADATA_LOG_ID, METADATA_TOPIC } from '../controller/metadata-image.ts'
+import {
+  type GroupMembership,
+  holdersOf,
+  membershipOf,
+  nodeIdsOf,
+} from '../controller/reassignment/membership.ts'
 import type { Logger } from '../env/env.ts'
 import type { Voter } from '../base/voter.ts'
-import type { AcceptedLoss, LossAcceptance } from '../replication/loss-acceptance.ts'
+import {
+  type AcceptedLoss,
+  type Groups,
+  judgementOf,
+  type LossAcceptance,
+} from '../replication/loss-acceptance.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { judgeLoss, type ReplicaState, type Verdict } from '../raft/accepted-loss.ts'
+import type { Judgement, KnownVoters } from '../replication/loss-verdicts.ts'
 
 export interface LossAdminOptions {
   readonly log: Logger
   readonly node: Pick<MultiRaft, 'leaderOf'>
   /** Undefined until the metadata log has a leader, for a start. */
   readonly metadata: () => Pick<MetadataView, 'image' | 'catchUp'> | undefined
-  /** Of the metadata log. */
+  /** The initial voters of the metadata log. */
   readonly voters: readonly Voter[]
   readonly losses: LossAcceptance
   /** A loss may have taken a marker or a coordinator's state, and left a transaction open that nobody will end. */
@@ -32,7 +43,7 @@ export interface LossAdminOptions {
 }
 
 interface Leaderless extends PartitionName {
-  readonly voters: readonly NodeId[]
+  readonly voters: KnownVoters
 }
 
 const NAMED_MAX = 20
@@ -67,10 +78,11 @@ class NodeLossAdmin implements LossAdmin {
   async losses(): Promise<Losses | undefined> {
     const leaderless = await this.#leaderless()
     if (leaderless === undefined) return undefined
-    const { newDisks, groups } = await this.#options.losses.look(votersOf(leaderless))
-    const partitions = [...groups].flatMap(([id, voters]) => {
-      const verdict = judgeLoss(voters)
-      return verdict.kind === 'led' ? [] : [rowOf(leaderless.get(id)!, voters, verdict)]
+    const asked = votersOf(leaderless)
+    const { newDisks, groups } = await this.#options.losses.look(asked)
+    const partitions = [...groups].flatMap(([id, states]) => {
+      const judgement = judgementOf(asked, id, states)
+      return judgement.verdict.kind === 'led' ? [] : [rowOf(leaderless.get(id)!, judgement)]
     })
     return { newDisks, partitions }
   }
@@ -123,7 +135,7 @@ class NodeLossAdmin implements LossAdmin {
   async #leaderless(): Promise<ReadonlyMap<LogId, Leaderless> | undefined> {
     const { node, metadata } = this.#options
     if (node.leaderOf(METADATA_LOG_ID) === undefined) {
-      const voters = this.#options.voters.map(({ nodeId }) => nodeId)
+      const voters = this.#metadataVoters()
       return new Map([[METADATA_LOG_ID, { topic: METADATA_TOPIC, partition: 0, voters }]])
     }
     const controller = metadata()
@@ -131,25 +143,44 @@ class NodeLossAdmin implements LossAdmin {
     if (controller === undefined || caughtUp?.errorCode !== ErrorCode.NONE) return undefined
     const found = new Map<LogId, Leaderless>()
     for (const topic of controller.image.topics.values()) {
-      for (const { index, replicas } of topic.partitions) {
+      for (const partition of topic.partitions) {
+        const { index } = partition
         const id = logIdOf(topic, index)
         if (node.leaderOf(id) !== undefined) continue
-        found.set(id, { topic: topic.name, partition: index, voters: replicas })
+        found.set(id, {
+          topic: topic.name,
+          partition: index,
+          voters: knownOf(membershipOf(partition)),
+        })
       }
     }
     return found
+  }
+
+  /** The metadata log records its own voters, so the longest replica knows them best. */
+  #metadataVoters(): KnownVoters {
+    const initial = nodeIdsOf(this.#options.voters)
+    return { initial, recorded: undefined, holders: [] }
+  }
+}
+
+function knownOf(membership: GroupMembership): KnownVoters {
+  const { initial, epoch, voters } = membership
+  return {
+    initial: nodeIdsOf(initial),
+    recorded: epoch === undefined ? undefined : { epoch, voters },
+    holders: nodeIdsOf(holdersOf(membership)),
   }
 }
 
 const nameOf = ({ topic, partition }: PartitionName): string => `${topic}-${partition}`
 
-const votersOf = (groups: ReadonlyMap<LogId, Leaderless>): ReadonlyMap<LogId, readonly NodeId[]> =>
+const votersOf = (groups: ReadonlyMap<LogId, Leaderless>): Groups =>
   new Map([...groups].map(([id, { voters }]) => [id, voters]))
 
 function rowOf(
   { topic, partition }: Leaderless,
-  voters: ReadonlyMap<NodeId, ReplicaState | undefined>,
-  verdict: Verdict,
+  { replicas: voters, verdict }: Judgement,
 ): LeaderlessPartition {
   const byNode = [...voters].toSorted(([a], [b]) => a - b)
   const replicas = byNode.map(([node, state]) => ({
@@ -172,6 +203,12 @@ function whyNot(verdict: Exclude<AcceptedLoss, { kind: 'lost' }>): string {
         : 'these nodes must be started first, because they may hold more data than the others'
       return `${first}: ${verdict.nodes.join(', ')}. Only if a disk is permanently lost, start its node with a new one`
     }
+    case 'joint':
+      return (
+        `the partition was moving from nodes ${verdict.sets.map((set) => set.join(', ')).join(' to nodes ')}, ` +
+        'and loss cannot be accepted in the middle of a move. ' +
+        'Restore the data directories of a majority of both sets from copies, or restore the topic from a backup'
+      )
     case 'unsure':
       return 'a replica of the partition was not ready; run the command again'
   }

@@ -8,7 +8,9 @@ import {
   type PartitionImage,
   type TopicImage,
 } from '../controller/metadata-image.ts'
+import { nodeIdsOf } from '../controller/reassignment/membership.ts'
 import type { Partition } from '../partition/partition.ts'
+import { inSyncCountOf } from '../replication/in-sync.ts'
 import type { LogHost } from '../replicated/replicated-log.ts'
 
 export interface NodeAddress {
@@ -89,15 +91,27 @@ export class ClusterView {
     return this.#host.isUp(nodeId)
   }
 
+  /** A replica that is being added joins the ISR once it is a voter. */
   inSyncReplicas(topic: TopicImage, partition: PartitionImage): readonly NodeId[] {
-    return this.#host.inSync(logIdOf(topic, partition.index), partition.replicas)
+    const id = logIdOf(topic, partition.index)
+    const { replicas, membership } = partition
+    if (membership?.reassignment === undefined) return this.#host.inSync(id, replicas)
+    const leader = this.#host.leaderOf(id)?.nodeId
+    // Only the leader's node is sure to know of a change that the controller has not recorded yet.
+    const led = leader === this.nodeId ? this.#host.get(id) : undefined
+    const voters = led?.voters ?? [leader, ...nodeIdsOf(membership.voters)]
+    return this.#host.inSync(
+      id,
+      replicas.filter((node) => voters.includes(node)),
+    )
   }
 
-  /** How many replicas of a partition that this node leads are in sync, for min.insync.replicas. */
-  inSyncCount(partition: Partition): number {
-    const topic = this.metadata.image.topicsById.get(partition.topicId)
-    const replicas = topic?.partitions[partition.index]?.replicas
-    return replicas === undefined ? 1 : this.#host.inSync(partition.log.id, replicas).length
+  /** How many voters of a partition that this node leads are in sync, for min.insync.replicas. */
+  inSyncCount({ log }: Partition): number {
+    const inSync = this.#host.inSync(log.id, log.voters)
+    const { voterSet } = log
+    if (!voterSet.isJoint) return inSync.length
+    return inSyncCountOf(voterSet, (node) => inSync.includes(node))
   }
 }
 

@@ -4,6 +4,7 @@
 import type { NodeId } from '../base/brand.ts'
 import type { MetadataView } from '../controller/metadata-view.ts'
 import { METADATA_LOG_ID } from '../controller/metadata-image.ts'
+import { groupOf } from '../controller/reassignment/groups.ts'
 import { type Logger, type Timer, TIMER_MS_MAX, type Timers } from '../env/env.ts'
 import type { LogHost, ReplicatedLog } from '../replicated/replicated-log.ts'
 
@@ -81,7 +82,7 @@ export class LeaderBalance {
 
   async #move(log: ReplicatedLog): Promise<boolean> {
     const { role } = log
-    if (log.voters.length === 1 || role.kind !== 'leader' || !role.established) return false
+    if (log.isSoleVoter || role.kind !== 'leader' || !role.established) return false
     for (const node of this.#targets(log)) {
       const outcome = await this.#options.host.transferLeadership(log.id, node)
       if (outcome === 'done') return true
@@ -100,7 +101,10 @@ export class LeaderBalance {
     if (draining.has(host.nodeId)) return inSync.filter(able)
     if (log.id === METADATA_LOG_ID) return []
     if (!metadata.brokerConfigs()['auto.leader.rebalance.enable']) return []
-    const preferred = log.voters[0]
+    // The order in the group's own configuration is that of its last change; a reassignment may have reordered the replicas since.
+    const group = groupOf(metadata.image, log.id)
+    if (group === undefined || group.reassignment !== undefined) return []
+    const preferred = group.voters[0]?.nodeId
     if (preferred === host.nodeId) return []
     return inSync.filter((node) => node === preferred && able(node))
   }

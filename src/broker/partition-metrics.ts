@@ -118,14 +118,13 @@ function declareTotals(metrics: Metrics, { partitions, cluster }: Parts): void {
     metrics.readEach('gauge', { name, help, labels: [] }, () =>
       reduced(partitions.all(), (sum, partition) => (holds(partition) ? sum + 1 : sum)),
     )
-  const replicasOf = ({ topicId, index }: Partition): number =>
-    cluster.metadata.image.topicsById.get(topicId)?.partitions[index]?.replicas.length ?? 0
   count('chronik_partitions', 'Partitions with a replica on this node', () => true)
   count('chronik_partitions_led', 'Partitions that this node leads', ({ isLeader }) => isLeader)
   count(
     'chronik_partitions_under_replicated',
     'Partitions led by this node that have a replica outside the ISR',
-    (partition) => partition.isLeader && cluster.inSyncCount(partition) < replicasOf(partition),
+    (partition) =>
+      partition.isLeader && cluster.inSyncCount(partition) < partition.log.voters.length,
   )
   count(
     'chronik_partitions_under_min_isr',

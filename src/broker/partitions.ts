@@ -1,8 +1,9 @@
-// The partitions of this node: follows the controller's image, opens, configures and drops their logs, and finds them for
+// The partitions of this node. It follows the metadata image: it opens, configures and deletes the local replicas, and finds them for
 // the handlers. A topic is known by its id, so that one deleted and created again under its name is another one.
 
 import type { TopicConfigs } from '../base/config/topic-configs.ts'
-import type { NodeId } from '../base/brand.ts'
+import type { LeaderEpoch, NodeId } from '../base/brand.ts'
+import { Level } from '../base/format-level.ts'
 import type { MetadataView } from '../controller/metadata-view.ts'
 import {
   directoryOf,
@@ -11,11 +12,14 @@ import {
   type MetadataChange,
   type TopicImage,
 } from '../controller/metadata-image.ts'
+import { hasVoter, holdersOf, membershipOf } from '../controller/reassignment/membership.ts'
 import type { Env } from '../env/env.ts'
 import { Limiter } from '../env/limiter.ts'
 import { TurnQueue } from '../env/turn-queue.ts'
+import { errorText } from '../partition/background.ts'
 import { Partition } from '../partition/partition.ts'
 import type { GroupCoordinatorControl } from '../groups/group-api.ts'
+import { mayDeleteReplica } from '../raft/removal.ts'
 import type { OlderRecords } from '../replicated/older-records.ts'
 import type { LogHost, LogSpec, ReplicatedLog } from '../replicated/replicated-log.ts'
 
@@ -35,6 +39,8 @@ interface LocalTopic {
   /** By index; undefined where the replica is another node's, or not open yet. */
   readonly partitions: (Partition | undefined)[]
   readonly opening: Set<Promise<void>>
+  /** Indexes whose replica is being opened or removed. */
+  readonly busy: Set<number>
 }
 
 /** Where a log's records are that have gone from this node's disk. */
@@ -148,7 +154,7 @@ export class Partitions {
     for (const topic of change.topicsCreated) this.#add(topic)
     for (const topic of change.topicsChanged) this.#update(topic)
     if (change.brokerConfigsChanged) {
-      for (const { image } of this.#byId.values()) this.#update(image)
+      for (const topic of this.#byId.values()) this.#configure(topic)
     }
   }
 
@@ -161,6 +167,7 @@ export class Partitions {
       deleted: false,
       partitions: [],
       opening: new Set<Promise<void>>(),
+      busy: new Set<number>(),
     }
     this.#byId.set(image.id, topic)
     this.#byName.set(image.name, topic)
@@ -170,15 +177,24 @@ export class Partitions {
   #update(image: TopicImage): void {
     const topic = this.#byId.get(image.id)
     if (topic === undefined) return
-    const known = topic.image.partitions.length
+    const before = topic.image
     topic.image = image
-    topic.config = this.#metadata.topicConfigs(image)
+    if (image.configs !== before.configs) this.#configure(topic)
+    for (const { index, membership } of before.partitions) {
+      if (image.partitions[index]?.membership === membership) continue
+      const opening = this.#reconcile(topic, index)
+      if (opening !== undefined) this.#whileOpening(topic, opening)
+    }
+    this.#openMissing(topic, before.partitions.length)
+  }
+
+  #configure(topic: LocalTopic): void {
+    topic.config = this.#metadata.topicConfigs(topic.image)
     for (const partition of topic.partitions) {
       if (partition === undefined) continue
       partition.config = topic.config
       this.#host.configure(partition.log.id, logConfigOf(topic.config))
     }
-    this.#openMissing(topic, known)
   }
 
   #delete(image: TopicImage): void {
@@ -191,14 +207,20 @@ export class Partitions {
   }
 
   /** Nobody finds them any more, so that those that take further turns may be closed later. */
-  async #dropEach({ image, partitions }: LocalTopic): Promise<void> {
+  async #dropEach({ image, partitions, busy }: LocalTopic): Promise<void> {
     // Those still opening see `deleted` and drop their log themselves.
     const open = partitions.filter((partition) => partition !== undefined)
+    const moved = image.partitions.filter(
+      ({ index, membership }) => membership !== undefined && partitions[index] === undefined,
+    )
     for (const [i, partition] of open.entries()) {
       if (i > 0 && i % QUEUED_PER_TURN === 0) await this.#nextTurn()
       this.#ownerOf(image)?.removePartition(partition.index)
-      this.#drop(partition)
+      partition.close()
+      this.#drop(image, partition.index)
     }
+    // These may have left a tombstone here.
+    for (const { index } of moved) if (!busy.has(index)) this.#drop(image, index)
   }
 
   #nextTurn(): Promise<void> {
@@ -219,7 +241,8 @@ export class Partitions {
         await this.#nextTurn()
         if (this.#closed || topic.deleted) return
       }
-      if (this.#isHere(topic.image, index)) opening.push(this.#open(topic, index))
+      const opened = this.#reconcile(topic, index)
+      if (opened !== undefined) opening.push(opened)
     }
     await Promise.all(opening)
   }
@@ -229,7 +252,67 @@ export class Partitions {
     topic.opening.add(opening)
   }
 
+  /**
+   * Opens or removes the replica as the metadata asks; returns the promise of an open. A stored replica that the metadata does not list
+   * is opened too: the metadata may have lost the move that made it a voter.
+   */
+  #reconcile(topic: LocalTopic, index: number): Promise<void> | undefined {
+    if (this.#closed || topic.deleted || topic.busy.has(index)) return undefined
+    const { image } = topic
+    if (topic.partitions[index] !== undefined) {
+      if (this.#removalEpoch(topic, index) !== undefined) void this.#remove(topic, index)
+      return undefined
+    }
+    const isWanted = this.#isListed(image, index) || this.#host.isStored(logIdOf(image, index))
+    return isWanted ? this.#open(topic, index) : undefined
+  }
+
+  /** The proof that the open replica may be deleted (law R7): the epoch of a recorded configuration without it. */
+  #removalEpoch({ image, partitions }: LocalTopic, index: number): LeaderEpoch | undefined {
+    const epoch = image.partitions[index]?.membership?.epoch
+    const log = partitions[index]?.log
+    if (epoch === undefined || log === undefined || this.#isListed(image, index)) return undefined
+    return mayDeleteReplica(log.logEnd, epoch) ? epoch : undefined
+  }
+
+  async #remove(topic: LocalTopic, index: number): Promise<void> {
+    topic.busy.add(index)
+    try {
+      // A tombstone needs the level, and the directory follows the metadata a moment later.
+      if (this.#host.formatLevel < Level.MEMBERSHIP) return this.#reconcileLater(topic, index)
+      await this.#logChanges.run(() => this.#removeIfProven(topic, index))
+    } catch (error) {
+      this.#logFailure('a moved replica could not be deleted; retrying', topic.image, index, error)
+      return this.#reconcileLater(topic, index)
+    }
+    this.#reconcileAgain(topic, index)
+  }
+
+  /** The log and the metadata may have changed while this waited for its turn. */
+  async #removeIfProven(topic: LocalTopic, index: number): Promise<void> {
+    const epoch = this.#closed || topic.deleted ? undefined : this.#removalEpoch(topic, index)
+    if (epoch === undefined) return
+    const partition = topic.partitions[index]!
+    topic.partitions[index] = undefined
+    this.#ownerOf(topic.image)?.removePartition(index)
+    partition.close()
+    await this.#host.remove(partition.log.id, epoch)
+  }
+
+  /** After an open or a removal, during which the metadata may have changed. */
+  #reconcileAgain(topic: LocalTopic, index: number): void {
+    topic.busy.delete(index)
+    const opening = this.#reconcile(topic, index)
+    if (opening !== undefined) this.#whileOpening(topic, opening)
+  }
+
+  #reconcileLater(topic: LocalTopic, index: number): void {
+    if (this.#closed) return
+    this.#env.timers.after(RETRY_MS, () => this.#reconcileAgain(topic, index))
+  }
+
   #open(topic: LocalTopic, index: number): Promise<void> {
+    topic.busy.add(index)
     return this.#logChanges
       .run(() => this.#host.open(this.#specOf(topic, index)))
       .then((log) => this.#opened(topic, index, log))
@@ -250,58 +333,51 @@ export class Partitions {
       formatLevel: () => this.#host.formatLevel,
       ...(older === undefined ? {} : { older }),
     })
-    if (topic.deleted) return this.#drop(partition)
+    if (topic.deleted) {
+      partition.close()
+      return this.#drop(topic.image, index)
+    }
     this.#host.configure(log.id, logConfigOf(topic.config))
     topic.partitions[index] = partition
     this.#ownerOf(topic.image)?.addPartition(index, log)
+    this.#reconcileAgain(topic, index)
   }
 
   #openFailed(topic: LocalTopic, index: number, error: unknown): void {
     if (this.#closed || topic.deleted) return
-    this.#env.log.error('a partition could not be opened; retrying', {
-      topic: topic.image.name,
-      partition: index,
-      error: error instanceof Error ? (error.stack ?? error.message) : String(error),
-    })
-    this.#env.timers.after(RETRY_MS, () => {
-      if (!this.#closed && !topic.deleted) this.#whileOpening(topic, this.#open(topic, index))
-    })
+    this.#logFailure('a partition could not be opened; retrying', topic.image, index, error)
+    this.#reconcileLater(topic, index)
   }
 
-  #drop(partition: Partition): void {
-    partition.close()
-    const dropped = this.#logChanges.run(() => this.#host.drop(partition.log.id))
-    dropped.catch((error: unknown) => {
-      if (this.#closed) return
-      this.#env.log.error('the log of a deleted partition could not be removed', {
-        topic: partition.topic,
-        partition: partition.index,
-        error: error instanceof Error ? (error.stack ?? error.message) : String(error),
-      })
-    })
+  #drop(image: TopicImage, index: number): void {
+    const dropped = this.#logChanges.run(() => this.#host.drop(logIdOf(image, index)))
+    dropped.catch((error: unknown) =>
+      this.#logFailure('the log of a deleted partition could not be removed', image, index, error),
+    )
   }
 
-  #specOf(topic: LocalTopic, index: number): LogSpec {
+  #logFailure(message: string, { name }: TopicImage, partition: number, error: unknown): void {
+    if (this.#closed) return
+    this.#env.log.error(message, { topic: name, partition, error: errorText(error) })
+  }
+
+  /** Law R7: a descriptor names the initial voters only. Empty replicas that took the present ones for it could elect each other. */
+  #specOf({ image, config }: LocalTopic, index: number): LogSpec {
+    const { initial, epoch } = membershipOf(image.partitions[index]!)
     return {
-      id: logIdOf(topic.image, index),
-      directory: directoryOf(topic.image, index),
-      config: logConfigOf(topic.config),
-      voters: this.#votersOf(topic.image, index),
+      id: logIdOf(image, index),
+      directory: directoryOf(image, index),
+      config: logConfigOf(config),
+      voters: initial,
       commitMayWait: true,
+      ...(epoch === undefined ? {} : { recordedEpoch: epoch }),
     }
   }
 
-  #votersOf(image: TopicImage, index: number): LogSpec['voters'] {
-    const { replicas = [], directories = [] } = image.partitions[index] ?? {}
-    return replicas.map((nodeId, i) => ({ nodeId, directoryId: directories[i] ?? '' }))
-  }
-
   /** A replica of this node id in another directory is not this node's (law R6). */
-  #isHere(image: TopicImage, index: number): boolean {
-    return this.#votersOf(image, index).some(
-      ({ nodeId, directoryId }) =>
-        nodeId === this.#nodeId && directoryId === this.#host.directoryId,
-    )
+  #isListed({ partitions }: TopicImage, index: number): boolean {
+    const self = { nodeId: this.#nodeId, directoryId: this.#host.directoryId }
+    return hasVoter(holdersOf(membershipOf(partitions[index]!)), self)
   }
 }
 

@@ -4,6 +4,8 @@
 import type { LogId, NodeId } from '../base/brand.ts'
 import type { MetadataView } from '../controller/metadata-view.ts'
 import { logIdOf, METADATA_LOG_ID } from '../controller/metadata-image.ts'
+import { groupOf } from '../controller/reassignment/groups.ts'
+import { hasVoter, holdersOf, membershipOf } from '../controller/reassignment/membership.ts'
 import type { Env, LogFields, Timer } from '../env/env.ts'
 import { LostGroups } from '../replication/lost-groups.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
@@ -93,7 +95,8 @@ export class Suspects {
       (log) => !isOfFew(log) && node.leaderOf(log.id) === undefined,
     )
     const before = this.#lost.size
-    this.#lost = leaderless.length === 0 ? new Set() : await this.#groups.among(leaderless)
+    const recorded = (id: LogId) => groupOf(this.#options.controller.image, id)?.voters
+    this.#lost = await this.#groups.among(leaderless, recorded)
     if (this.#lost.size <= before) return
     env.log.error(
       'partitions cannot elect a leader: a majority of their replicas lost their data. ' +
@@ -113,11 +116,14 @@ export class Suspects {
     if (stored.durableHardState.suspect || stored.hardState.suspect) return false
     // What it was healed with lies below its end, and may not be known here to be committed yet.
     this.#healedTo = Math.min(this.#healedTo, stored.end.offset)
+    const self = { nodeId, directoryId: store.directoryId }
     const { topics, offset } = controller.image
     if (log.highWatermark < this.#healedTo || offset < log.highWatermark) return false
     for (const topic of topics.values()) {
-      for (const { index, replicas, directories } of topic.partitions) {
-        const here = replicas.some((id, i) => id === nodeId && directories[i] === store.directoryId)
+      for (const partition of topic.partitions) {
+        const { index } = partition
+        // The group may have made this node a voter by any step that was published, also by one that was withdrawn.
+        const here = hasVoter(holdersOf(membershipOf(partition)), self)
         if (
           here &&
           (broker.partitions.get(topic.name, index) === undefined ||

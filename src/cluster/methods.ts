@@ -39,6 +39,12 @@ export const CallMethod = {
   SKIPPED_OFFSETS: 18,
   /** To the leader of the schema registry's partition: a command (`registry/rpc.ts`). From `Level.SCHEMA_REGISTRY`. */
   SCHEMA_REGISTRY: 19,
+  /** The progress of the learners of the groups that a node leads (`replication/catch-ups.ts`). From `Level.MEMBERSHIP`. */
+  CATCH_UPS: 20,
+  /** To a throttled follower's node: how many bytes may be sent (`replication/catch-up-throttle.ts`). From `Level.MEMBERSHIP`. */
+  CATCH_UP_CREDIT: 21,
+  /** To a learner's node: verify this range in tiered storage (`replication/remote-starts.ts`). From `Level.MEMBERSHIP`. */
+  VERIFY_REMOTE: 22,
 } as const
 
 /** What a build says that it answers: all methods up to here. */

@@ -12,7 +12,7 @@ import type { Store } from '../storage/store.ts'
  */
 export function dropOrphans(parts: {
   readonly env: Pick<Env, 'log'>
-  readonly store: Pick<Store, 'logs'>
+  readonly store: Pick<Store, 'logs' | 'tombstones' | 'removeTombstone'>
   readonly host: Pick<LogHost, 'drop'>
   readonly controller: Pick<MetadataView, 'image'>
 }): void {
@@ -21,6 +21,7 @@ export function dropOrphans(parts: {
   for (const topic of controller.image.topics.values()) {
     for (const { index } of topic.partitions) wanted.add(logIdOf(topic, index))
   }
+  for (const id of [...store.tombstones.keys()]) if (!wanted.has(id)) store.removeTombstone(id)
   for (const { id } of [...store.logs()]) {
     if (wanted.has(id)) continue
     env.log.info('deleting a replica whose topic is no longer in the metadata', { log: id })

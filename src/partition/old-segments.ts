@@ -92,6 +92,13 @@ export class OldSegments {
     })
   }
 
+  /** A new replica may skip the records below it, which are in the bucket (KIP-1023). */
+  remoteEnd(config: LocalLimits): Offset | undefined {
+    const end = isCopied(config) ? this.#alsoInBucket() : undefined
+    // The high watermark of a new leader may lag, and an install must not end up between two of the bucket's objects.
+    return end === this.#older?.state?.end.offset ? end : undefined
+  }
+
   /** The older half of what the bucket has too, whatever `local.retention.*` says: the disk has no room for new records. */
   toMakeRoom(): Offset | undefined {
     const upTo = this.#alsoInBucket()

@@ -146,6 +146,8 @@ export class Partition {
       },
       onLogStartChanged: () => this.#wake(),
       allowsRelease: () => !this.isCompacted,
+      remoteEnd: () => (this.isCompacted ? undefined : this.#oldSegments.remoteEnd(this.config)),
+      verifyRemote: ({ from, to }) => this.older?.verifiedUpTo(from, to) ?? Promise.resolve(from),
       onClosed: () => this.close(),
     })
   }

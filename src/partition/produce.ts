@@ -4,6 +4,7 @@
 import { isRestoring, minInSyncOf, type TopicConfigs } from '../base/config/topic-configs.ts'
 import type { Offset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
+import { majorityOf } from '../base/voter-set.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import {
   BATCH_BYTES_MAX,
@@ -91,8 +92,8 @@ export function onceSafe(
   else void log.whenHeld(end, voters).then(settle)
 }
 
-/** What producers try again, and then in order. */
-const PASSING: ReadonlySet<ErrorCode> = new Set([
+/** Producers retry after these errors, in the original order. */
+const RETRIABLE: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
   ErrorCode.NOT_ENOUGH_REPLICAS,
   ErrorCode.KAFKA_STORAGE_ERROR,
@@ -108,7 +109,7 @@ export function appendProduced(
   // It may not have been looked at yet.
   if (result.kind === 'refused' && records !== null && records.length >= BATCH_HEADER_BYTES) {
     const { error } = result
-    if (PASSING.has(error)) target.producers.judge.refused(records, error)
+    if (RETRIABLE.has(error)) target.producers.judge.refused(records, error)
     else if (comesInPieces(error, records)) target.producers.judge.refused(records, undefined)
   }
   return result
@@ -192,11 +193,13 @@ interface NewBatch {
   readonly voters: ProduceAccepted['voters']
 }
 
-/** What min.insync.replicas asks for, where that is more than a majority. */
+/** What min.insync.replicas asks for, where that is more than a majority of either voter set. */
 function votersBeyondMajority({ log, config }: ProduceTarget): number | undefined {
-  const majority = Math.floor(log.voters.length / 2) + 1
-  const wanted = minInSyncOf(config, log.voters.length)
-  return wanted > majority ? wanted : undefined
+  const { nodes, sets } = log.voterSet
+  for (const { length } of sets) {
+    if (minInSyncOf(config, length) > majorityOf(length)) return minInSyncOf(config, nodes.length)
+  }
+  return undefined
 }
 
 /** Undefined when the batch may be appended. */

@@ -255,7 +255,7 @@ export class ProducerTracker {
   /** The snapshot that is awaited stands for all below its position; where nobody heals what can't be read, nothing can be kept. */
   get #coversWithoutState(): boolean {
     if (this.#isLoaded) return false
-    return this.#awaited !== undefined || this.#log.voters.length === 1
+    return this.#awaited !== undefined || this.#log.isSoleVoter
   }
 
   onCommitted(): void {

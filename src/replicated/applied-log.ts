@@ -329,7 +329,7 @@ export class AppliedLog<Entry> {
       if (error instanceof StoreError && error.code === 'not-local' && this.#isBehindStart) {
         return undefined
       }
-      if (error instanceof StoreError && error.code === 'corrupt' && this.log.voters.length > 1) {
+      if (error instanceof StoreError && error.code === 'corrupt' && !this.log.isSoleVoter) {
         await new Promise<void>((resolve) => this.#timers.after(DAMAGE_RETRY_MS, resolve))
         // The leader's snapshot may have come: damage below its log start is healed by nothing else.
         this.#looked = false

@@ -34,6 +34,13 @@ export class Observers {
     return answers.length === 0 ? undefined : Promise.all(answers).then(() => undefined)
   }
 
+  /** The answer of the first observer that has one. */
+  first<T>(question: (observer: LogObserver) => T | undefined): T | undefined {
+    let answer: T | undefined
+    this.notify((observer) => (answer ??= question(observer)))
+    return answer
+  }
+
   /** Whether every one of them, and there is one, lets records go that readers may still ask for. */
   get allowRelease(): boolean {
     let allowed = !this.empty

@@ -1,14 +1,16 @@
 // The replicated logs of this node, over its Raft groups.
 
 import { assert } from '../base/assert.ts'
-import type { LogId, NodeId } from '../base/brand.ts'
+import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Host } from '../env/env.ts'
+import { mayDeleteReplica, tombstoneOf } from '../raft/removal.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 import { declareReplicationMetrics } from '../replication/replication-metrics.ts'
 import { LogMetrics } from './log-metrics.ts'
 import { RaftLog } from './raft-log.ts'
 import type {
+  CatchUp,
   Leader,
   LogHost,
   LogSpec,
@@ -74,6 +76,10 @@ export class RaftLogHost implements LogHost {
     return this.#node.describeQuorum(id)
   }
 
+  describeCatchUps(): Promise<readonly CatchUp[]> {
+    return this.#node.catchUps.describe()
+  }
+
   get storageFull(): boolean {
     return this.#node.store.full
   }
@@ -118,7 +124,7 @@ export class RaftLogHost implements LogHost {
       assert(log !== undefined && !this.#closed, () => `${id} opened while its host closed`)
       this.#logs.set(id, log)
       // A suspect by itself never leads (law R5).
-      if (group.voters.length === 1 && !group.raft.suspect) await leadership(log)
+      if (group.isSoleVoter && !group.raft.suspect) await leadership(log)
       return log
     } finally {
       this.#opening.delete(id)
@@ -129,14 +135,40 @@ export class RaftLogHost implements LogHost {
     this.#node.store.get(id)?.configure(config)
   }
 
-  async drop(id: LogId): Promise<void> {
-    const opening = this.#opening.get(id)
-    if (opening !== undefined) await Promise.allSettled([opening])
+  isStored(id: LogId): boolean {
+    return this.#node.store.get(id) !== undefined
+  }
+
+  async remove(id: LogId, epoch: LeaderEpoch): Promise<void> {
+    const group = this.#node.get(id)
+    assert(group !== undefined && this.#logs.has(id), () => `${id} is removed but not open`)
+    const { stored, raft } = group
+    assert(
+      mayDeleteReplica(stored.end, epoch),
+      () => `${id} ends in epoch ${stored.end.epoch}, after its removal in ${epoch}`,
+    )
+    assert(
+      stored.end.epoch < epoch || !raft.isVoter,
+      () => `${id} is a voter in epoch ${epoch}, which is recorded without it`,
+    )
+    const hardState = { ...stored.hardState, term: raft.term }
+    this.#shut(id)
+    this.#node.store.drop(id, tombstoneOf({ self: this.nodeId, epoch, hardState }))
+    await stored.settled()
+  }
+
+  #shut(id: LogId): void {
     this.#logs.get(id)?.end()
     this.#logs.delete(id)
     this.#node.shut(id)
+  }
+
+  async drop(id: LogId): Promise<void> {
+    const opening = this.#opening.get(id)
+    if (opening !== undefined) await Promise.allSettled([opening])
+    this.#shut(id)
     const stored = this.#node.store.get(id)
-    if (stored === undefined) return
+    if (stored === undefined) return this.#node.store.removeTombstone(id)
     this.#node.store.drop(id)
     await stored.settled()
   }

@@ -4,6 +4,7 @@ import { assert } from '../base/assert.ts'
 import type { LeaderEpoch, LocalStart, LogId, NodeId, Offset } from '../base/brand.ts'
 import type { EpochTable } from '../base/epoch-table.ts'
 import { comparePositions, type Position } from '../base/position.ts'
+import type { VoterSet } from '../base/voter-set.ts'
 import type { Host } from '../env/env.ts'
 import type { RaftGroup } from '../replication/group.ts'
 import type { GroupListener } from '../replication/group-listener.ts'
@@ -30,7 +31,6 @@ import type {
 
 export class RaftLog implements ReplicatedLog, GroupListener {
   readonly id: LogId
-  readonly voters: readonly NodeId[]
   readonly #group: RaftGroup
   readonly #waiters: CommitWaiters
   readonly #watch: RoleWatch | undefined
@@ -44,7 +44,6 @@ export class RaftLog implements ReplicatedLog, GroupListener {
 
   constructor(group: RaftGroup, host: Pick<Host, 'fatal'>, metrics?: LogMetrics) {
     this.id = group.id
-    this.voters = group.voters.map(({ nodeId }) => nodeId)
     this.#waiters = new CommitWaiters(metrics)
     this.#watch = metrics && new RoleWatch(metrics)
     this.#group = group
@@ -55,6 +54,18 @@ export class RaftLog implements ReplicatedLog, GroupListener {
 
   get role(): Role {
     return this.#role
+  }
+
+  get voterSet(): VoterSet {
+    return this.#group.voterSet
+  }
+
+  get voters(): readonly NodeId[] {
+    return this.#group.voterSet.nodes
+  }
+
+  get isSoleVoter(): boolean {
+    return this.#group.isSoleVoter
   }
 
   get handsOver(): boolean {
@@ -245,6 +256,14 @@ export class RaftLog implements ReplicatedLog, GroupListener {
 
   onSnapshot(): void {
     this.#observers.notify((observer) => observer.onSnapshot?.())
+  }
+
+  remoteEnd(): Offset | undefined {
+    return this.#observers.first((observer) => observer.remoteEnd?.())
+  }
+
+  verifyRemote(range: SegmentRange): Promise<Offset> | undefined {
+    return this.#observers.first((observer) => observer.verifyRemote?.(range))
   }
 
   onCommitted(commit: Position): void {

@@ -6,6 +6,8 @@ import type { LeaderEpoch, LocalStart, LogId, NodeId, Offset } from '../base/bra
 import type { EpochTable } from '../base/epoch-table.ts'
 import type { Position } from '../base/position.ts'
 import type { Voter } from '../base/voter.ts'
+import type { VoterSet } from '../base/voter-set.ts'
+import type { CatchUp } from '../replication/catch-ups.ts'
 import type { TransferOutcome } from '../replication/leader-transfers.ts'
 import type { QuorumDescription } from '../replication/quorum.ts'
 import type {
@@ -75,6 +77,10 @@ export interface LogObserver {
   snapshotWanted?(): boolean
   /** A snapshot of the leader's is here now, durable (law R10); the log may not hold its position yet. */
   onSnapshot?(): void
+  /** Leader only: tiered storage has the committed records from the local start up to here, so a new replica may skip them. */
+  remoteEnd?(): Offset | undefined
+  /** Reads from tiered storage to prove that it has the range; resolves to how far it does. */
+  verifyRemote?(range: SegmentRange): Promise<Offset>
   onClosed?(): void
 }
 
@@ -93,8 +99,12 @@ export interface ReplicatedLog {
   readonly highWatermark: Offset
   readonly epochs: EpochTable
   readonly bytes: number
-  /** The group's voters in preferred order, this node among them where it is one. */
+  /** The configuration that this replica's log ends with. A learner is not in it, and may lag behind the group's. */
+  readonly voterSet: VoterSet
+  /** The nodes of `voterSet`. */
   readonly voters: readonly NodeId[]
+  /** This replica is the only voter, so no other can lead or repair it. */
+  readonly isSoleVoter: boolean
   segments(): readonly SegmentInfo[]
   /** Closes the active segment soon, if it holds records. After a restart it may be open again. */
   roll(): void
@@ -175,12 +185,21 @@ export interface LogHost {
   transferLeadership(id: LogId, to: NodeId): Promise<TransferOutcome>
   /** How far the log's voters are, as its leader knows it; undefined: nobody is known to lead, or it does not answer. */
   describeQuorum(id: LogId): Promise<QuorumDescription | undefined>
+  /** The learners of the whole cluster that are catching up, with one RPC to each live node. */
+  describeCatchUps(): Promise<readonly CatchUp[]>
   logs(): Iterable<ReplicatedLog>
   get(id: LogId): ReplicatedLog | undefined
   /** Creates (durably, before it resolves) or opens the log. */
   open(spec: LogSpec): Promise<ReplicatedLog>
   configure(id: LogId, config: LogSpec['config']): void
-  /** Drops this node's replica for good; waiting appends end as unknown. */
+  /** Whether this node has a replica of the log on its disk, open or not. */
+  isStored(id: LogId): boolean
+  /**
+   * Deletes an open replica that is no longer a voter, and leaves a tombstone (law R7). `epoch`: that of a recorded configuration
+   * without it; its log must not end in a later one. The replica stops before this returns.
+   */
+  remove(id: LogId, epoch: LeaderEpoch): Promise<void>
+  /** Drops this node's replica, or its tombstone, because the group is gone for good; waiting appends end as unknown. */
   drop(id: LogId): Promise<void>
   /** True while appends are refused because this node's disk is full. */
   readonly storageFull: boolean
@@ -191,7 +210,7 @@ export interface LogHost {
   close(): Promise<void>
 }
 
-export type { QuorumDescription, TransferOutcome }
+export type { CatchUp, QuorumDescription, TransferOutcome }
 
 export interface Leader {
   readonly nodeId: NodeId
@@ -207,8 +226,10 @@ export interface LogSpec {
     readonly segmentMs: number
     readonly indexIntervalBytes: number
   }
-  /** Preferred order; the first is the preferred leader. They count when the replica is created, once and for all (law R7). */
+  /** The group's initial voters, the preferred leader first (law R7). A replica that they don't name begins as a learner. */
   readonly voters: readonly Voter[]
+  /** The epoch of the last configuration that the controller has recorded: the floor of a replica that is created empty. */
+  readonly recordedEpoch?: LeaderEpoch
   /** Nobody waits for its followers to hear of a commit, so they may hear a tenth of a second later. */
   readonly commitMayWait?: boolean
   /** Of the metadata log only. */

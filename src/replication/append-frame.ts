@@ -9,6 +9,7 @@ import type { SendPlan } from '../raft/events.ts'
 import type { Raft } from '../raft/raft.ts'
 import { hasTransactionalBatch } from '../records/markers.ts'
 import type { StoredBytes } from '../storage/store.ts'
+import { hasConfiguration } from './epoch-starts-codec.ts'
 import { encodeGroupMessage, type WireBatch } from './group-codec.ts'
 import type { GroupNode } from './group-node.ts'
 
@@ -52,13 +53,17 @@ export class AppendFrame {
     this.#release = read?.release
   }
 
-  /** Both plans must be of one state of the leader: all else that a frame says follows from that. */
-  carriesOut({ prev, probe }: AppendPlan): boolean {
-    return comparePositions(prev, this.#plan.prev) === 0 && probe === this.#plan.probe
+  /** Both plans must come from one state of the leader. A learner's plan ends at the commit, so it may be shorter than a voter's. */
+  carriesOut({ prev, starts, below, probe }: AppendPlan): boolean {
+    const own = this.#plan
+    if (comparePositions(prev, own.prev) !== 0 || probe !== own.probe) return false
+    return below === own.below && starts.length === own.starts.length
   }
 
-  /** A follower that was restarted with an earlier build must not get transactional batches. */
+  /** A follower that was restarted with an earlier build must get neither configurations nor transactional batches. */
   isReadableBy(follower: NodeId): boolean {
+    if (hasConfiguration(this.#plan.starts))
+      return this.#node.knowsLevel(follower, Level.MEMBERSHIP)
     if (this.#node.knowsLevel(follower, Level.TRANSACTIONS)) return true
     return !this.#batches.some(hasTransactionalBatch)
   }

@@ -4,7 +4,7 @@
 import { asNodeId } from '../base/brand.ts'
 import type { Voter } from '../base/voter.ts'
 
-export interface GroupDescriptor {
+export interface RaftConfiguration {
   /** In preferred order. */
   readonly voters: readonly Voter[]
   /** Of the metadata log only: fixed when the cluster forms. */
@@ -13,7 +13,7 @@ export interface GroupDescriptor {
 
 const VERSION = 1
 
-export function encodeDescriptor({ voters, clusterId }: GroupDescriptor): Uint8Array {
+export function encodeDescriptor({ voters, clusterId }: RaftConfiguration): Uint8Array {
   const text = JSON.stringify({
     version: VERSION,
     voters: voters.map(({ nodeId, directoryId }) => [nodeId, directoryId]),
@@ -23,7 +23,7 @@ export function encodeDescriptor({ voters, clusterId }: GroupDescriptor): Uint8A
 }
 
 /** Undefined for a replica that was created before groups had descriptors (a node by itself). Throws on a later version. */
-export function decodeDescriptor(bytes: Uint8Array): GroupDescriptor | undefined {
+export function decodeDescriptor(bytes: Uint8Array): RaftConfiguration | undefined {
   if (bytes.length === 0) return undefined
   const value: unknown = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes))
   if (!isRecord(value) || value['version'] !== VERSION) {

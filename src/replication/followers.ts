@@ -2,11 +2,12 @@
 
 import type { NodeId } from '../base/brand.ts'
 import { comparePositions, type Position } from '../base/position.ts'
+import type { VoterSet } from '../base/voter-set.ts'
 import type { Raft } from '../raft/raft.ts'
 import type { StoredLog } from '../storage/store.ts'
 import type { WireBatch } from './group-codec.ts'
 import type { GroupNode } from './group-node.ts'
-import { FollowerLags } from './in-sync.ts'
+import { FollowerLags, inSyncCountOf } from './in-sync.ts'
 
 export interface FollowersOptions {
   readonly node: Pick<GroupNode, 'clock' | 'isUp'>
@@ -27,6 +28,15 @@ export class Followers {
     this.#lags = new FollowerLags(this.#now())
   }
 
+  get voterSet(): VoterSet {
+    return this.#raft.voters
+  }
+
+  /** Whether a follower is in neither voter set. */
+  isLearner(node: NodeId): boolean {
+    return !this.#raft.voters.has(node)
+  }
+
   /** A leadership begins: what was known in an earlier one says nothing. */
   elected(): void {
     this.#lags = new FollowerLags(this.#now())
@@ -39,26 +49,26 @@ export class Followers {
   }
 
   acknowledged(node: NodeId, durable: Position): void {
-    this.#lags.acknowledged(node, durable, this.#raft.end, this.#now())
+    this.#lags.acknowledged(node, durable, this.#endFor(node), this.#now())
   }
 
   down(node: NodeId): void {
     this.#lags.down(node)
   }
 
-  /** Voters that can be reached and are not in sync. */
+  /** Followers that are reachable and not in sync. */
   lagging(lagMsMax: number): NodeId[] {
     const nowMs = this.#now()
     const lagging: NodeId[] = []
     for (const [node, { match, suspect }] of this.#raft.followers) {
       if (!this.#node.isUp(node)) continue
-      const caughtUp = comparePositions(match, this.#raft.end) >= 0
+      const caughtUp = comparePositions(match, this.#endFor(node)) >= 0
       if (suspect || !this.#lags.inSync(node, { caughtUp, nowMs, lagMsMax })) lagging.push(node)
     }
     return lagging
   }
 
-  /** The voter acknowledged in this epoch, and holds all, or did no longer ago than that. */
+  /** The follower has acknowledged in this epoch, and held everything at most `lagMsMax` ago. */
   isCaughtUp(node: NodeId, lagMsMax: number): boolean {
     const progress = this.#raft.followers.get(node)
     if (progress === undefined || !progress.answered || progress.suspect) return false
@@ -66,21 +76,26 @@ export class Followers {
     return caughtUpMs !== undefined && this.#now() - caughtUpMs <= lagMsMax
   }
 
-  /** How many voters hold the position durably, this one included; the suspect don't count. */
+  /** How many voters hold the position durably, as `inSyncCountOf` counts. The leader is included, suspects are not. */
   holders(position: Position): number {
-    let count = comparePositions(this.#stored.durable, position) >= 0 ? 1 : 0
-    for (const { match } of this.#raft.followers.values()) {
-      if (comparePositions(match, position) >= 0) count++
-    }
-    return count
+    const { self, followers, voters } = this.#raft
+    return inSyncCountOf(voters, (node) => {
+      const held = node === self ? this.#stored.durable : followers.get(node)?.match
+      return held !== undefined && comparePositions(held, position) >= 0
+    })
   }
 
-  /** When the voter last held everything, by the monotonic clock; undefined where that is not known. */
+  /** When the follower last held everything, by the monotonic clock; undefined where that is not known. */
   caughtUpMs(node: NodeId): number | undefined {
     const progress = this.#raft.followers.get(node)
     if (progress === undefined || !this.#node.isUp(node)) return undefined
-    const caughtUp = comparePositions(progress.match, this.#raft.end) >= 0
+    const caughtUp = comparePositions(progress.match, this.#endFor(node)) >= 0
     return caughtUp ? this.#now() : this.#lags.caughtUpMs(node)
+  }
+
+  /** A learner is sent committed entries only. */
+  #endFor(node: NodeId): Position {
+    return this.isLearner(node) ? this.#raft.commit : this.#raft.end
   }
 
   #now(): number {

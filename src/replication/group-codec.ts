@@ -6,12 +6,12 @@
 // Decoding is strict: what does not fit throws ProtocolError, and the connection ends.
 
 import { asLeaderEpoch, asOffset, type LogId, type Offset } from '../base/brand.ts'
-import type { EpochStart } from '../base/epoch-table.ts'
 import type { Position } from '../base/position.ts'
 import type { Reader } from '../protocol/reader.ts'
 import type { Writer } from '../protocol/writer.ts'
 import type { BatchRef, Message, SnapshotPart } from '../raft/messages.ts'
 import { summarizeBatch, wholeBatchBytesAt, type BatchSummary } from '../records/batch-header.ts'
+import { hasConfiguration, readStarts, writeStarts } from './epoch-starts-codec.ts'
 import { readGroupId } from './group-id.ts'
 
 /** One batch inside the bytes of a message. */
@@ -30,8 +30,7 @@ export interface GroupMessage {
 }
 
 /**
- * Numbers on the wire: never changed, never used again. 10 was an install without a snapshot; 15 is one of a log that begins above its
- * log start (since level 6 of formats).
+ * Numbers on the wire: never changed, never reused. 10 was an install without a snapshot.
  */
 const KINDS = {
   'pre-vote': 1,
@@ -49,13 +48,26 @@ const KINDS = {
   'higher-term': 13,
 } as const satisfies { readonly [K in Message['kind']]: number }
 
+/** From `Level.TIERS`: the log begins above its log start. */
 const INSTALL_ABOVE = 15
+/** From `Level.MEMBERSHIP`: the epoch starts carry configurations. The install always names where the log begins. */
+const APPEND_WITH_VOTERS = 16
+const INSTALL_WITH_VOTERS = 17
 
-const KIND_OF: ReadonlyMap<number, Message['kind']> = new Map<number, Message['kind']>(
-  Object.entries(KINDS).map(([kind, id]) => [id, kind as Message['kind']]),
-)
+const KIND_OF: ReadonlyMap<number, Message['kind']> = new Map<number, Message['kind']>([
+  ...Object.entries(KINDS).map(([kind, id]) => [id, kind as Message['kind']] as const),
+  [INSTALL_ABOVE, 'install'],
+  [APPEND_WITH_VOTERS, 'append'],
+  [INSTALL_WITH_VOTERS, 'install'],
+])
 
-const EPOCH_START_BYTES = 12
+function numberOf(message: Message): number {
+  if (message.kind === 'append' && hasConfiguration(message.starts)) return APPEND_WITH_VOTERS
+  if (message.kind !== 'install') return KINDS[message.kind]
+  if (hasConfiguration(message.epochs)) return INSTALL_WITH_VOTERS
+  return message.begin > message.logStart ? INSTALL_ABOVE : KINDS.install
+}
+
 /** A follower gathers a snapshot in memory. */
 export const SNAPSHOT_BYTES_MAX = 128 * 1024 * 1024
 
@@ -66,8 +78,8 @@ export function encodeGroupMessage(
   message: Message,
   bytes: readonly Uint8Array[] = [],
 ): void {
-  const isAbove = message.kind === 'install' && message.begin > message.logStart
-  writer.int8(isAbove ? INSTALL_ABOVE : KINDS[message.kind])
+  const id = numberOf(message)
+  writer.int8(id)
   writer.string(group, false)
   writer.int32(message.term)
   switch (message.kind) {
@@ -92,7 +104,7 @@ export function encodeGroupMessage(
       writer.int64(message.logStart)
       writer.int8(message.probe ? 1 : 0)
       writer.uint32(message.round)
-      putStarts(writer, message.starts)
+      writeStarts(writer, message.starts, id === APPEND_WITH_VOTERS)
       for (const chunk of bytes) writer.reference(chunk)
       break
     case 'ack':
@@ -107,14 +119,14 @@ export function encodeGroupMessage(
       putPosition(writer, message.prev)
       putPosition(writer, message.end)
       writer.int64(message.logStart)
-      putStarts(writer, message.epochs)
+      writeStarts(writer, message.epochs, false)
       break
     case 'install':
       writer.int64(message.logStart)
-      if (isAbove) writer.int64(message.begin)
+      if (id !== KINDS.install) writer.int64(message.begin)
       putPosition(writer, message.keep)
       writer.int64(message.tombstonesRemovedBelow)
-      putStarts(writer, message.epochs)
+      writeStarts(writer, message.epochs, id === INSTALL_WITH_VOTERS)
       putSnapshotPart(writer, message.snapshot)
       for (const chunk of bytes) writer.reference(chunk)
       break
@@ -133,7 +145,7 @@ export function encodeGroupMessage(
 /** Throws ProtocolError. `batchBytesMax` bounds nothing here: the frame was bounded before. */
 export function decodeGroupMessage(reader: Reader): GroupMessage {
   const id = reader.uint8()
-  const kind = id === INSTALL_ABOVE ? 'install' : KIND_OF.get(id)
+  const kind = KIND_OF.get(id)
   if (kind === undefined) return reader.fail(`message of kind ${id}`)
   const group = readGroupId(reader)
   const term = asLeaderEpoch(reader.int32())
@@ -158,7 +170,7 @@ export function decodeGroupMessage(reader: Reader): GroupMessage {
       const logStart = offset(reader)
       const probe = flag(reader)
       const round = reader.uint32()
-      const starts = startsOf(reader)
+      const starts = readStarts(reader, id === APPEND_WITH_VOTERS)
       bytes = reader.rest()
       const batches = batchesOf(reader, bytes)
       message = { kind, term, prev, commit, logStart, probe, round, starts, batches }
@@ -183,13 +195,13 @@ export function decodeGroupMessage(reader: Reader): GroupMessage {
         prev: position(reader),
         end: position(reader),
         logStart: offset(reader),
-        epochs: startsOf(reader),
+        epochs: readStarts(reader, false),
       }
       break
     case 'install': {
       const logStart = offset(reader)
-      const begin = id === INSTALL_ABOVE ? offset(reader) : logStart
-      if (id === INSTALL_ABOVE && begin <= logStart) reader.fail(`a log from ${begin}`)
+      const begin = id === KINDS.install ? logStart : offset(reader)
+      if (begin < logStart + (id === INSTALL_ABOVE ? 1 : 0)) reader.fail(`a log from ${begin}`)
       message = {
         kind,
         term,
@@ -197,7 +209,7 @@ export function decodeGroupMessage(reader: Reader): GroupMessage {
         begin,
         keep: position(reader),
         tombstonesRemovedBelow: offset(reader),
-        epochs: startsOf(reader),
+        epochs: readStarts(reader, id === INSTALL_WITH_VOTERS),
         snapshot: snapshotPartOf(reader),
       }
       if (message.snapshot !== undefined) bytes = pieceOf(reader, message.snapshot)
@@ -278,29 +290,6 @@ function offset(reader: Reader): Offset {
   const value = reader.int64()
   if (value < 0) reader.fail(`offset ${value}`)
   return asOffset(value)
-}
-
-function putStarts(writer: Writer, starts: readonly EpochStart[]): void {
-  writer.uint32(starts.length)
-  for (const { epoch, start } of starts) {
-    writer.int32(epoch)
-    writer.int64(start)
-  }
-}
-
-function startsOf(reader: Reader): EpochStart[] {
-  const count = reader.uint32()
-  reader.claimElements(count, EPOCH_START_BYTES)
-  const starts: EpochStart[] = []
-  for (let i = 0; i < count; i++) {
-    const { epoch, offset: start } = position(reader)
-    const last = starts.at(-1)
-    if (last !== undefined && (epoch <= last.epoch || start < last.start)) {
-      reader.fail(`epoch start (${epoch}, ${start}) after (${last.epoch}, ${last.start})`)
-    }
-    starts.push({ epoch, start })
-  }
-  return starts
 }
 
 function flag(reader: Reader): boolean {

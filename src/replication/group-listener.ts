@@ -2,6 +2,7 @@
 
 import type { Offset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
+import type { SegmentRange } from '../storage/store.ts'
 
 /** Follows one group. Called synchronously, in log order; must not throw. */
 export interface GroupListener {
@@ -18,6 +19,10 @@ export interface GroupListener {
   snapshotWanted(): boolean
   /** The leader's snapshot was taken over, durably. */
   onSnapshot(): void
+  /** Leader only: tiered storage has the committed records from the local start up to here. Undefined: it has none of them. */
+  remoteEnd?(): Offset | undefined
+  /** How far this node can read the range from tiered storage. Undefined: the partition is not open yet. */
+  verifyRemote?(range: SegmentRange): Promise<Offset> | undefined
   onCommitted(commit: Position): void
   /** Leader only: a voter, perhaps this one, holds more than before, durably. */
   onAcknowledged(): void

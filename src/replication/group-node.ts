@@ -1,23 +1,25 @@
 // What a replica of a group is made with, and what it needs of its node; `MultiRaft` is one.
 
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
-import type { Voter } from '../base/voter.ts'
+import type { VoterSet } from '../base/voter-set.ts'
 import type { FrameNotes } from '../cluster/transport/frames.ts'
 import type { Clock, Random } from '../env/env.ts'
 import type { Limiter } from '../env/limiter.ts'
 import type { Writer } from '../protocol/writer.ts'
 import type { RaftTiming } from '../raft/raft.ts'
 import type { Store, StoredLog } from '../storage/store.ts'
-import type { GroupDescriptor } from './descriptor.ts'
+import type { CatchUpThrottle } from './catch-up-throttle.ts'
+import type { RaftConfiguration } from './descriptor.ts'
 import type { DiskReads } from './disk-reads.ts'
 import type { RaftGroup } from './group.ts'
 import type { GroupListener } from './group-listener.ts'
 import type { GroupObserver } from './observer.ts'
+import type { RemoteStarts } from './remote-starts.ts'
 import type { Lane } from '../cluster/transport/transport.ts'
 
 export interface GroupNode {
   readonly nodeId: NodeId
-  readonly store: Pick<Store, 'admits' | 'flush' | 'level'>
+  readonly store: Pick<Store, 'admits' | 'directoryId' | 'flush' | 'level'>
   readonly clock: Clock
   readonly random: Random
   readonly timing: RaftTiming
@@ -25,12 +27,14 @@ export interface GroupNode {
   readonly diskReads: DiskReads
   /** Snapshots that are being sent: each is in memory meanwhile. */
   readonly installs: Limiter
+  readonly throttle: Pick<CatchUpThrottle, 'acquire' | 'config' | 'hasProduced'>
+  readonly remoteStarts: Pick<RemoteStarts, 'ask'>
   readonly observer: GroupObserver | undefined
   isUp(node: NodeId): boolean
   /** Whether the build that runs there can read formats of that level. */
   knowsLevel(node: NodeId, level: number): boolean
   /** Whether full disks leave these voters without a majority that takes records. */
-  lacksSpace(voters: readonly Voter[]): boolean
+  lacksSpace(voters: VoterSet): boolean
   /** Whether it could lead a new group. */
   mayLead(node: NodeId): boolean
   /** A writer with the head of a frame of the groups in it. */
@@ -45,9 +49,13 @@ export interface GroupNode {
   claim(group: LogId, epoch: LeaderEpoch): void
   unclaim(group: LogId): void
   termChanged(group: LogId): void
-  confirm(group: LogId, voters: readonly NodeId[], epoch: LeaderEpoch): Promise<boolean>
+  confirm(group: LogId, voters: VoterSet, epoch: LeaderEpoch): Promise<boolean>
+  /** The replica leads, and has committed its epoch start or called off a change of voters. Called within a step. */
+  established(group: RaftGroup): void
   /** The replica has damage: it is to be healed (law R5). */
   heal(group: RaftGroup): void
+  /** A leader has sent a configuration, which proves that the cluster has that feature level: the data directory follows. */
+  raiseLevel(level: number): void
   /** What must not fail did: the process ends. */
   failed(what: string, error: unknown): never
 }
@@ -55,7 +63,7 @@ export interface GroupNode {
 export interface GroupOptions {
   readonly node: GroupNode
   readonly stored: StoredLog
-  readonly descriptor: GroupDescriptor
+  readonly descriptor: RaftConfiguration
   /** Nobody waits for its followers to hear of a commit: that may go with the next records, and needs no message of its own. */
   readonly commitMayWait?: boolean
   readonly listenerOf: (group: RaftGroup) => GroupListener

@@ -1,30 +1,36 @@
-// One replica of one group: carries out what its Raft core asks for, against storage and towards the other replicas. The
-// order within a step is law R2's: term and vote, then the log, then what may be said, then what others are told.
+// One replica of one Raft group. It carries out the effects of its core against storage and the network, in the order of law R2: term
+// and vote, then the log, then messages, then the listener.
 
 import { assert } from '../base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId, Offset } from '../base/brand.ts'
-import { Level } from '../base/format-level.ts'
-import { eventsOfLoss, lossStateOf, type ReplicaState } from '../raft/accepted-loss.ts'
+import { comparePositions } from '../base/position.ts'
+import type { Voter } from '../base/voter.ts'
+import { VoterSet } from '../base/voter-set.ts'
+import { eventsOfLoss, lossStateOf } from '../raft/accepted-loss.ts'
 import { Raft } from '../raft/raft.ts'
 import type { Effects, RaftEvent } from '../raft/events.ts'
 import type { AppendRequest, InstallRequest } from '../raft/messages.ts'
 import { stampBatches } from '../records/batch-header.ts'
 import { priorityOfAppend } from '../storage/space.ts'
-import { type StoredLog, StoreError } from '../storage/store.ts'
-import type { GroupDescriptor } from './descriptor.ts'
+import { type SegmentRange, type StoredLog, StoreError } from '../storage/store.ts'
+import type { CatchUp } from './catch-ups.ts'
 import { Followers } from './followers.ts'
 import { type GroupAppend, rejected } from './group-append.ts'
 import { encodeGroupMessage, type GroupMessage, type WireBatch } from './group-codec.ts'
+import { GroupCatchUp } from './group-catch-up.ts'
 import { GroupClaims } from './group-claims.ts'
 import type { GroupListener } from './group-listener.ts'
 import type { GroupNode, GroupOptions } from './group-node.ts'
+import { GroupPeers } from './group-peers.ts'
 import { healedByRelease, soundEnd } from './healing.ts'
 import { IncomingInstall } from './incoming-install.ts'
-import { checkInStep } from './in-step.ts'
+import { assertConsistent } from './storage-consistency.ts'
 import { LogChanges } from './log-changes.ts'
 import { LogStarts } from './log-starts.ts'
-import { Replication } from './sending.ts'
-import { hasTransactionalWireBatch, isTransactionalSnapshot } from './transaction-level.ts'
+import type { ReplicaReport } from './loss-verdicts.ts'
+import { Replicator } from './replicator.ts'
+import { canHealSuspect } from './spare.ts'
+import { canStore } from './storage-admission.ts'
 
 /** What a leader appends was validated, or made here. */
 const JUST_CHECKED = { checked: true }
@@ -32,13 +38,14 @@ const JUST_CHECKED = { checked: true }
 export class RaftGroup {
   readonly id: LogId
   readonly stored: StoredLog
-  readonly voters: GroupDescriptor['voters']
+  readonly peers: GroupPeers
   /** As leader. */
   readonly followers: Followers
   readonly #node: GroupNode
   readonly #listener: GroupListener
   readonly #raft: Raft<WireBatch>
-  readonly #replication: Replication
+  readonly #replicator: Replicator
+  readonly #catchUp: GroupCatchUp
   readonly #logStarts: LogStarts
   readonly #changes: LogChanges
   readonly #claims: GroupClaims
@@ -51,11 +58,11 @@ export class RaftGroup {
   constructor({ node, stored, descriptor, listenerOf, commitMayWait }: GroupOptions) {
     this.id = stored.id
     this.stored = stored
-    this.voters = descriptor.voters
     this.#node = node
     this.#raft = new Raft({
       self: node.nodeId,
-      voters: descriptor.voters.map(({ nodeId }) => nodeId),
+      directoryId: node.store.directoryId,
+      voters: new VoterSet(descriptor.voters),
       hardState: { ...stored.hardState, term: stored.hardState.term as LeaderEpoch },
       log: stored,
       timing: node.timing,
@@ -69,15 +76,23 @@ export class RaftGroup {
       onMajority: (own) => this.#raft.logStartOnMajority(own),
       onDurable: () => this.#onDurable(),
     })
-    this.followers = new Followers({ node, stored, raft: this.#raft })
-    this.#replication = new Replication({
-      node,
-      group: this.id,
-      stored,
-      raft: this.#raft,
-      again: () => node.markDirty(this),
+    const followers = new Followers({ node, stored, raft: this.#raft })
+    const parts = { node, group: this.id, stored, raft: this.#raft, followers }
+    const again = (): void => node.markDirty(this)
+    const defer = (to: NodeId): void => this.#deferred(to)
+    this.followers = followers
+    this.peers = new GroupPeers({
+      ...parts,
+      step: (event) => this.#step(event),
+      forget: (learner) => this.#forget(learner),
+    })
+    this.#catchUp = new GroupCatchUp({
+      ...{ ...parts, defer, ready: again },
+      remoteEnd: () => this.#listener.remoteEnd?.(),
+    })
+    this.#replicator = new Replicator({
+      ...{ ...parts, again, defer, catchUp: this.#catchUp },
       commitWaits: commitMayWait === true ? () => node.commitWaits(this) : undefined,
-      defer: (to) => this.#deferred(to),
       snapshotWanted: () => this.#listener.snapshotWanted(),
     })
     this.#incoming = new IncomingInstall({
@@ -100,14 +115,31 @@ export class RaftGroup {
   start(): void {
     // Found as the log was opened, when nobody listened.
     if (this.stored.damage !== undefined) this.#damaged()
-    for (const { nodeId } of this.voters) if (this.#node.isUp(nodeId)) this.peerUp(nodeId)
-    if (this.voters.length === 1) this.tick()
+    for (const voter of this.voterSet.nodes) this.peers.track(voter)
+    if (this.isSoleVoter) this.tick()
     this.#node.deadlineMoved(this)
     this.#node.observer?.stepped(this)
   }
 
   get raft(): Raft<WireBatch> {
     return this.#raft
+  }
+
+  /** The configuration that this replica's log ends with (law R7). */
+  get voterSet(): VoterSet {
+    return this.#raft.voters
+  }
+
+  /** The members of `voterSet`. */
+  get voters(): readonly Voter[] {
+    return this.#raft.voters.members
+  }
+
+  /** Below its floor a replica only replays a configuration that it knows to be outdated. */
+  get isSoleVoter(): boolean {
+    const { voters, isVoter, floor, end } = this.#raft
+    if (voters.nodes.length > 1 || !isVoter) return false
+    return floor === undefined || comparePositions(end, floor) >= 0
   }
 
   get deadlineMs(): number {
@@ -125,13 +157,19 @@ export class RaftGroup {
   }
 
   peerDown(peer: NodeId): void {
-    this.#replication.forget(peer)
+    this.#forget(peer)
     this.#incoming.forget(peer)
-    this.followers.down(peer)
     this.#step({ kind: 'peer-down', peer, nowMs: this.#now() })
   }
 
+  #forget(follower: NodeId): void {
+    this.#replicator.forget(follower)
+    this.#catchUp.forget(follower)
+    this.followers.down(follower)
+  }
+
   claimed(leader: NodeId, epoch: LeaderEpoch): void {
+    this.peers.track(leader)
     this.#step({ kind: 'leader-claim', leader, epoch, nowMs: this.#now() })
   }
 
@@ -164,27 +202,33 @@ export class RaftGroup {
     this.#node.markDirty(this)
   }
 
-  /**
-   * Law R5: its bytes can be healed only as a whole. It forgets its log and is suspect until it has the leader's. Between fewer
-   * than three voters it would stay so.
-   */
+  /** Law R5: its bytes can be healed only as a whole. It forgets its log and is suspect until it has the leader's. */
   distrust(): void {
-    assert(
-      this.voters.length > 2,
-      () => `${this.id}: a suspect of ${this.voters.length} voters stays one`,
-    )
-    if (this.#raft.role === 'leader') return
+    const { role, voters, self } = this.#raft
+    if (role === 'leader' || !canHealSuspect(voters, self)) return
     this.#step({ kind: 'distrust' })
   }
 
   /** For an operator who may have to accept loss. */
-  get lossState(): ReplicaState {
-    return lossStateOf(this.#raft, this.stored)
+  get lossState(): ReplicaReport {
+    const state = lossStateOf(this.#raft, this.stored)
+    const sets = this.stored.epochs.entries.at(-1)?.voters?.sets
+    return sets === undefined ? state : { ...state, sets }
   }
 
-  /** Law R5: what this suspect forgot is accepted as lost. False: that can't be, or has to be said once more. */
-  acceptLoss(term: LeaderEpoch): boolean {
-    const events = eventsOfLoss(this.#raft, this.stored, { term, nowMs: this.#now() })
+  /**
+   * Law R5: what this suspect forgot is accepted as lost. `voters`: as `Judgement.reconfigure`. False: that is not possible, or must be
+   * repeated.
+   */
+  acceptLoss(term: LeaderEpoch, voters?: readonly Voter[]): boolean {
+    const { nodeId, store } = this.#node
+    const alone = [{ nodeId, directoryId: store.directoryId }]
+    const configured = voters && { voters: new VoterSet(voters.length > 0 ? voters : alone) }
+    const events = eventsOfLoss(this.#raft, this.stored, {
+      term,
+      nowMs: this.#now(),
+      ...configured,
+    })
     for (const event of events) this.#step(event as RaftEvent<WireBatch>)
     return events.length > 0 && !this.#raft.suspect
   }
@@ -193,40 +237,28 @@ export class RaftGroup {
     this.#step({ kind: 'transfer', to, urgent: this.#isDamaged, nowMs: this.#now() })
   }
 
-  /** A message of a voter whose identity was checked. */
+  /** A message of a node that `peers` admits. */
   receive(from: NodeId, { message, bytes }: GroupMessage): void {
     if (this.#closed) return
-    if (message.kind === 'append' && bytes.length > 0 && !this.#canStore(message, bytes)) {
-      this.#defer(from, message)
-      return
-    }
+    this.peers.track(from)
     if (message.kind === 'install') return this.#receiveInstall(from, message, bytes)
+    if (message.kind === 'append' && !canStore(this.#node, this.stored, message, bytes)) {
+      return this.#defer(from, message)
+    }
     this.#step({ kind: 'message', from, message, nowMs: this.#now() })
     if (message.kind === 'ack') {
-      this.#replication.acknowledged(from, message.durable)
+      this.#replicator.acknowledged(from, message.durable)
       this.followers.acknowledged(from, message.durable)
       this.#logStarts.settle()
       this.#listener.onAcknowledged()
+      this.peers.changeIfReady()
     } else if (message.kind === 'mismatch' || message.kind === 'deferred') {
-      this.#replication.forget(from)
+      this.#replicator.forget(from)
     }
   }
 
-  #canStore({ batches }: AppendRequest<WireBatch>, bytes: Uint8Array): boolean {
-    const { store } = this.#node
-    if (store.level < Level.TRANSACTIONS && hasTransactionalWireBatch(batches)) return false
-    return store.admits(bytes.length, priorityOfAppend(this.stored.priority, bytes))
-  }
-
   #receiveInstall(from: NodeId, message: InstallRequest, piece: Uint8Array): void {
-    const { level } = this.#node.store
-    const hasTransactions =
-      message.snapshot?.from === 0 && isTransactionalSnapshot(this.stored, piece)
-    if (
-      (message.begin > message.logStart && level < Level.TIERS) ||
-      (hasTransactions && level < Level.TRANSACTIONS)
-    ) {
-      // A build that does not know such a log may still open this directory. It says its level once the metadata is here.
+    if (!canStore(this.#node, this.stored, message, piece)) {
       this.#send(from, { kind: 'deferred', term: message.term })
     } else if (message.snapshot === undefined) {
       this.#begin(from, message)
@@ -260,7 +292,7 @@ export class RaftGroup {
 
   /** Law R5: it neither campaigns nor leads until it has the leader's. False: there is no other replica. */
   needSnapshot(): boolean {
-    if (this.voters.length === 1) return false
+    if (this.isSoleVoter) return false
     this.#needsSnapshot = true
     this.#fitness()
     this.#node.heal(this)
@@ -273,7 +305,17 @@ export class RaftGroup {
 
   /** As leader: the follower asked for it. */
   sendSnapshot(to: NodeId): void {
-    if (!this.#closed && this.#raft.role === 'leader') this.#replication.sendSnapshot(to)
+    if (!this.#closed && this.#raft.followers.has(to)) this.#replicator.sendSnapshot(to)
+  }
+
+  /** As leader: how far its learners are. */
+  catchUps(): readonly CatchUp[] {
+    return this.#catchUp.describe()
+  }
+
+  /** As `GroupListener.verifyRemote`. */
+  verifyRemote(range: SegmentRange): Promise<Offset> | undefined {
+    return this.#listener.verifyRemote?.(range)
   }
 
   /** The disk is full, or its directory is below the feature level: the follower reports that, and still learns who the leader is. */
@@ -292,8 +334,9 @@ export class RaftGroup {
     if (expectedEpoch !== undefined && expectedEpoch !== epoch) return rejected('fenced-epoch')
     // What full followers can't take would never commit, and would keep the next leader from applying retention.
     const priority = priorityOfAppend(this.stored.priority, batches)
-    if (priority === 'records' && this.#node.lacksSpace(this.voters)) {
-      return rejected('storage-full')
+    if (priority === 'records') {
+      if (this.#node.lacksSpace(this.voterSet)) return rejected('storage-full')
+      this.#node.throttle.hasProduced = true
     }
     const baseOffset = this.stored.end.offset
     const summary = stampBatches(batches, baseOffset, epoch)
@@ -325,12 +368,12 @@ export class RaftGroup {
 
   /** Sends the followers what there is for them. Called once a turn, after `markDirty`. */
   pump(): void {
-    if (!this.#closed) this.#replication.pump()
+    if (!this.#closed) this.#replicator.pump()
   }
 
   /** Sends the commit to those followers that no records have brought it to. Called after `commitWaits`. */
   tellCommit(): void {
-    if (!this.#closed) this.#replication.tellCommit()
+    if (!this.#closed) this.#replicator.tellCommit()
   }
 
   /** Law R9: this leadership stood at some moment after the call. */
@@ -338,11 +381,7 @@ export class RaftGroup {
     const raft = this.#raft
     if (this.#closed || raft.role !== 'leader') return false
     const epoch = raft.term
-    const confirmed = await this.#node.confirm(
-      this.id,
-      this.voters.map(({ nodeId }) => nodeId),
-      epoch,
-    )
+    const confirmed = await this.#node.confirm(this.id, raft.voters, epoch)
     return confirmed && !this.#closed && raft.role === 'leader' && raft.term === epoch
   }
 
@@ -350,7 +389,8 @@ export class RaftGroup {
     if (this.#closed) return
     this.#closed = true
     this.#claims.lead(undefined)
-    this.#replication.forgetAll()
+    this.#replicator.forgetAll()
+    this.#catchUp.forgetAll()
     this.#logStarts.fail()
     this.#node.observer?.closed(this)
   }
@@ -379,9 +419,20 @@ export class RaftGroup {
   #step(event: RaftEvent<WireBatch>): void {
     if (this.#closed) return
     const before = this.#raft.deadlineMs
-    this.#carryOut(this.#raft.step(event))
+    const effects = this.#raft.step(event)
+    const { votersChanged, roleChanged } = effects
+    this.#carryOut(effects)
     if (this.#raft.deadlineMs !== before) this.#node.deadlineMoved(this)
     this.#node.observer?.stepped(this)
+    if (votersChanged) this.#votersChanged()
+    if (roleChanged && this.#raft.role !== 'leader') this.peers.leadershipEnded()
+  }
+
+  #votersChanged(): void {
+    for (const voter of this.voterSet.nodes) this.peers.track(voter)
+    this.#fitness()
+    // A sole voter had nobody to repair it from.
+    if (this.#isDamaged) this.#damaged()
   }
 
   #carryOut(effects: Effects<WireBatch>): void {
@@ -390,7 +441,7 @@ export class RaftGroup {
       this.#claims.vouch(this.vouchedEpoch)
     }
     for (const op of effects.log) this.#changes.apply(op)
-    checkInStep(this.stored, this.#raft, effects.committed)
+    assertConsistent(this.stored, this.#raft, effects.committed)
     for (const { to, message } of effects.send) this.#send(to, message)
     if (effects.roleChanged) this.#roleChanged()
     if (effects.committed !== undefined) {
@@ -402,7 +453,7 @@ export class RaftGroup {
 
   /** Law R5. A sole voter has nobody to heal from: it goes on with what it has. */
   get #isDamaged(): boolean {
-    return this.stored.damage !== undefined && this.voters.length > 1
+    return this.stored.damage !== undefined && !this.isSoleVoter
   }
 
   #damaged(): void {
@@ -414,7 +465,7 @@ export class RaftGroup {
 
   #fitness(): void {
     // Nobody else could lead for a sole voter, be its node stopping or its disk slow.
-    const nodeFit = this.#nodeFit || this.voters.length === 1
+    const nodeFit = this.#nodeFit || this.isSoleVoter
     this.#step({ kind: 'fitness', fit: nodeFit && !this.#isDamaged && !this.#needsSnapshot })
   }
 
@@ -425,11 +476,13 @@ export class RaftGroup {
       if (leads !== undefined) {
         this.followers.elected()
       } else {
-        this.#replication.forgetAll()
+        this.#replicator.forgetAll()
+        this.#catchUp.forgetAll()
         this.#logStarts.fail()
       }
     }
     this.#listener.onRole()
+    if (raft.established) this.#node.established(this)
   }
 
   #send(to: NodeId, message: GroupMessage['message']): void {

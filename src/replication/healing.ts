@@ -76,10 +76,10 @@ export class Healing {
   /** The replica has damage: it is healed, however long that takes, where there are others. Idempotent. */
   heal(group: RaftGroup): void {
     if (this.#closed || this.#sick.has(group)) return
-    const { id, stored, voters } = group
+    const { id, stored } = group
     const { log } = this.#options.env
     const range = { event: 'damage', log: id, from: stored.damage?.from, to: stored.damage?.to }
-    if (voters.length === 1) {
+    if (group.isSoleVoter) {
       log?.error('the only replica of a partition has corrupt data', range)
       return
     }
@@ -184,9 +184,7 @@ export class Healing {
 
   #serveSnapshot(from: NodeId, body: Uint8Array): Promise<Uint8Array> {
     const reader = new Reader(body)
-    const group = this.#options.groupOf(readGroupId(reader))
-    const isVoter = group?.voters.some(({ nodeId }) => nodeId === from) === true
-    if (isVoter) group.sendSnapshot(from)
+    this.#options.groupOf(readGroupId(reader))?.sendSnapshot(from)
     return Promise.resolve(NOTHING)
   }
 

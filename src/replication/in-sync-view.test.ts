@@ -29,7 +29,7 @@ class View {
       nodeId: one,
       timers: this.time,
       groups: new Map([[group.group.id, group.group]]),
-      peers: [two, three],
+      peers: () => [two, three],
       isUp: (node) => group.up.has(node),
       leaderOf: () => this.leader,
       send: (to, frame) => {

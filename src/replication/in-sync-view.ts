@@ -15,7 +15,7 @@ export interface InSyncOptions {
   readonly nodeId: NodeId
   readonly timers: Timers
   readonly groups: ReadonlyMap<LogId, RaftGroup>
-  readonly peers: readonly NodeId[]
+  readonly peers: () => readonly NodeId[]
   readonly isUp: (node: NodeId) => boolean
   readonly leaderOf: (id: LogId) => NodeId | undefined
   readonly send: (to: NodeId, frame: readonly Uint8Array[]) => void
@@ -42,11 +42,15 @@ export class InSyncView {
     const { nodeId, groups, isUp, leaderOf } = this.#options
     const group = groups.get(id)
     const leader = leaderOf(id)
+    const led = group?.raft.role === 'leader' ? group.followers : undefined
     const lagging =
-      group?.raft.role === 'leader'
-        ? group.followers.lagging(this.#lagMsMax)
-        : ((leader === undefined ? undefined : this.#laggingAt.get(leader)?.get(id)) ?? [])
-    return replicas.filter((node) => (node === nodeId || isUp(node)) && !lagging.includes(node))
+      led?.lagging(this.#lagMsMax) ??
+      (leader === undefined ? undefined : this.#laggingAt.get(leader)?.get(id)) ??
+      []
+    return replicas.filter(
+      (node) =>
+        (node === nodeId || isUp(node)) && !lagging.includes(node) && led?.isLearner(node) !== true,
+    )
   }
 
   /** The same without the benefit of the doubt; undefined: nobody is known to lead, or the leader has yet to say who lags. */
@@ -65,11 +69,11 @@ export class InSyncView {
 
   watch(): void {
     this.#watching = this.#options.timers.after(WATCH_MS, () => this.watch())
-    this.#look()
+    this.#broadcastChanges()
   }
 
   /** Tells all peers where something has changed; false: nothing has. */
-  #look(): boolean {
+  #broadcastChanges(): boolean {
     const { groups, peers } = this.#options
     const lagging = new Map<LogId, readonly NodeId[]>()
     for (const group of groups.values()) {
@@ -78,13 +82,13 @@ export class InSyncView {
     }
     if (sameLagging(lagging, this.#lagging)) return false
     this.#lagging = lagging
-    for (const node of peers) this.#say(node)
+    for (const node of peers()) this.#say(node)
     return true
   }
 
   /** While it was down it was not among the lagging; it must not take itself for in sync until the next look. */
   peerUp(peer: NodeId): void {
-    if (!this.#look()) this.#say(peer)
+    if (!this.#broadcastChanges()) this.#say(peer)
   }
 
   peerDown(peer: NodeId): void {

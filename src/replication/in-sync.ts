@@ -5,6 +5,7 @@
 
 import { asNodeId, type LogId, type NodeId } from '../base/brand.ts'
 import { comparePositions, type Position } from '../base/position.ts'
+import type { VoterSet } from '../base/voter-set.ts'
 import type { Reader } from '../protocol/reader.ts'
 import type { Writer } from '../protocol/writer.ts'
 import { readGroupId } from './group-id.ts'
@@ -75,6 +76,20 @@ export class FollowerLags {
     const caughtUpMs = this.#lags.get(node)?.caughtUpMs ?? -Infinity
     return options.nowMs - caughtUpMs <= options.lagMsMax
   }
+}
+
+/**
+ * The number to compare with `min.insync.replicas`, capped at the number of all voters. In a joint configuration the weaker set
+ * decides, and a set whose voters all pass the test satisfies any minimum, however small that set is.
+ */
+export function inSyncCountOf({ nodes, sets }: VoterSet, test: (node: NodeId) => boolean): number {
+  let least = nodes.length
+  for (const set of sets) {
+    let count = 0
+    for (const node of set) if (test(node)) count++
+    if (count < set.length) least = Math.min(least, count)
+  }
+  return least
 }
 
 export type LaggingByGroup = ReadonlyMap<LogId, readonly NodeId[]>

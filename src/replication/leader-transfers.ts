@@ -143,7 +143,8 @@ export class LeaderTransfers {
 
   /** Only a leader knows of anybody who is caught up. */
   #canTake(group: RaftGroup, node: NodeId): boolean {
-    return this.#node.isFit(node) && group.followers.isCaughtUp(node, BEHIND_MS_MAX)
+    const isVoter = group.voters.some(({ nodeId }) => nodeId === node)
+    return isVoter && this.#node.isFit(node) && group.followers.isCaughtUp(node, BEHIND_MS_MAX)
   }
 
   async #here(id: LogId, to: NodeId): Promise<TransferOutcome> {

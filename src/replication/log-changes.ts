@@ -34,7 +34,7 @@ export class LogChanges {
     const { node, stored, listener, logStarts } = this.#options
     switch (op.kind) {
       case 'start-epoch':
-        return stored.startEpoch(op.epoch)
+        return stored.startEpoch(op.epoch, op.voters)
       case 'truncate':
         stored.truncate(op.to)
         return listener.onTruncated(op.to)

@@ -1,16 +1,23 @@
 // An operator accepts as lost what most replicas of some groups forgot (law R5, decision 0023). Any node may carry it out: it asks all
-// voters how they are, judges (`raft/accepted-loss.ts`), and tells those that are to be whole.
+// voters how they are, judges (`loss-verdicts.ts`), and tells those that are to be whole.
 //
 // Two that do so at the same time, or once more after the first fell silent, must not make more replicas whole together than either
 // meant to. So each begins by asking under a number of its own, above all that the nodes know; a node takes orders only under the last
 // one. Orders that were carried out before show in its answer, and earlier ones that are still on their way come to nothing.
 
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
+import type { Voter } from '../base/voter.ts'
 import type { Random } from '../env/env.ts'
-import { judgeLoss, type ReplicaState, type Verdict } from '../raft/accepted-loss.ts'
 import { CallError, type Calls } from '../cluster/calls.ts'
 import type { Formation } from '../cluster/formation.ts'
 import type { RaftGroup } from './group.ts'
+import {
+  type GroupVerdict,
+  judgeGroup,
+  type Judgement,
+  type KnownVoters,
+  type ReplicaReport,
+} from './loss-verdicts.ts'
 import { CallMethod } from '../cluster/methods.ts'
 
 /** From memory. */
@@ -21,7 +28,7 @@ const ORDER_MS_MAX = 5_000
 export interface LossAcceptanceOptions {
   readonly nodeId: NodeId
   /** All nodes of the cluster, this one included. */
-  readonly nodes: readonly NodeId[]
+  readonly nodes: readonly NodeId[] | (() => readonly NodeId[])
   readonly random: Random
   readonly calls: Pick<Calls, 'call' | 'handle'>
   readonly groupOf: (id: LogId) => RaftGroup | undefined
@@ -30,19 +37,19 @@ export interface LossAcceptanceOptions {
   readonly formation: Pick<Formation, 'lacksMajority' | 'acceptLoss'>
 }
 
-/** The voters of each group. */
-export type Groups = ReadonlyMap<LogId, readonly NodeId[]>
+/** For each group its voters, if they can't have changed. Otherwise what the metadata knows, and every node is asked. */
+export type Groups = ReadonlyMap<LogId, readonly NodeId[] | KnownVoters>
 
 export interface Looked {
   /** Nodes whose new disks wait for a majority that could vouch for what the lost ones held. */
   readonly newDisks: readonly NodeId[]
   readonly silent: readonly NodeId[]
-  /** By voter; undefined: its node is silent, or does not have the replica yet. */
-  readonly groups: ReadonlyMap<LogId, ReadonlyMap<NodeId, ReplicaState | undefined>>
+  /** By node that was asked; undefined: it is silent, or does not have the replica. */
+  readonly groups: ReadonlyMap<LogId, ReadonlyMap<NodeId, ReplicaReport | undefined>>
 }
 
 /** `unsure`: some replica did not say that it is whole now; to accept once more does no harm. */
-export type AcceptedLoss = Verdict | { readonly kind: 'unsure' }
+export type AcceptedLoss = GroupVerdict | { readonly kind: 'unsure' }
 
 interface Question {
   /** Absent: it only looks. */
@@ -54,13 +61,16 @@ interface Answer {
   /** The last under which it was asked. */
   readonly number: number
   readonly newDisk: boolean
-  readonly states: readonly (ReplicaState | null)[]
+  readonly states: readonly (ReplicaReport | null)[]
 }
 
 interface Order {
   readonly number: number
-  readonly clear: readonly (readonly [LogId, LeaderEpoch])[]
+  readonly clear: readonly Clearance[]
 }
+
+/** The voters are `Judgement.reconfigure`'s, and are sent from `Level.MEMBERSHIP` on. */
+type Clearance = readonly [id: LogId, term: LeaderEpoch, voters?: readonly Voter[]]
 
 export class LossAcceptance {
   readonly #options: LossAcceptanceOptions
@@ -102,14 +112,16 @@ export class LossAcceptance {
       if (answer?.number !== number) answers.set(node, undefined)
     }
     const verdicts = new Map<LogId, AcceptedLoss>()
-    const orders = new Map<NodeId, [LogId, LeaderEpoch][]>()
-    for (const [id, voters] of lookedOf(groups, answers).groups) {
-      const verdict = judgeLoss(voters)
+    const orders = new Map<NodeId, Clearance[]>()
+    for (const [id, states] of lookedOf(groups, answers).groups) {
+      const { verdict, reconfigure } = judgementOf(groups, id, states)
       verdicts.set(id, verdict)
       if (verdict.kind !== 'lost') continue
       for (const node of verdict.clear) {
         const order = orders.get(node) ?? []
-        order.push([id, verdict.term])
+        order.push(
+          node === reconfigure?.node ? [id, verdict.term, reconfigure.voters] : [id, verdict.term],
+        )
         orders.set(node, order)
       }
     }
@@ -124,7 +136,8 @@ export class LossAcceptance {
 
   /** Each node about its replicas of the groups, in their order. */
   async #ask(groups: Groups, number?: number): Promise<Map<NodeId, Answer | undefined>> {
-    const asked = this.#options.nodes.map(async (node) => {
+    const { nodes } = this.#options
+    const asked = (typeof nodes === 'function' ? nodes() : nodes).map(async (node) => {
       const question: Question = {
         groups: groupsOn(node, groups),
         ...(number === undefined ? {} : { number }),
@@ -146,7 +159,9 @@ export class LossAcceptance {
 
   async #obey({ number, clear }: Order): Promise<readonly LogId[]> {
     if (number !== this.#number) return []
-    const done = clear.filter(([id, term]) => this.#options.groupOf(id)?.acceptLoss(term) === true)
+    const done = clear.filter(
+      ([id, term, voters]) => this.#options.groupOf(id)?.acceptLoss(term, voters) === true,
+    )
     await this.#options.flush()
     return done.map(([id]) => id)
   }
@@ -165,14 +180,25 @@ export class LossAcceptance {
   }
 }
 
+export const judgementOf = (
+  groups: Groups,
+  id: LogId,
+  states: ReadonlyMap<NodeId, ReplicaReport | undefined>,
+): Judgement => judgeGroup(states, knownOf(groups.get(id)!))
+
+const knownOf = (voters: readonly NodeId[] | KnownVoters): KnownVoters =>
+  'holders' in voters ? voters : { initial: voters, recorded: undefined, holders: voters }
+
 function groupsOn(node: NodeId, groups: Groups): readonly LogId[] {
-  return [...groups].flatMap(([id, voters]) => (voters.includes(node) ? [id] : []))
+  return [...groups].flatMap(([id, voters]) =>
+    'holders' in voters || voters.includes(node) ? [id] : [],
+  )
 }
 
 function lookedOf(groups: Groups, answers: ReadonlyMap<NodeId, Answer | undefined>): Looked {
-  const states = new Map<LogId, Map<NodeId, ReplicaState | undefined>>()
+  const states = new Map<LogId, Map<NodeId, ReplicaReport | undefined>>()
   for (const [id, voters] of groups) {
-    states.set(id, new Map(voters.map((node) => [node, undefined])))
+    states.set(id, new Map(knownOf(voters).holders.map((node) => [node, undefined])))
   }
   for (const [node, answer] of answers) {
     if (answer === undefined) continue

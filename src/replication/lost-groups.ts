@@ -2,6 +2,8 @@
 // whole: where too many voters lost what they held, nobody is elected, ever. Each node knows of its own replicas, so they ask each other.
 
 import type { LogId, NodeId } from '../base/brand.ts'
+import type { Voter } from '../base/voter.ts'
+import { VoterSet } from '../base/voter-set.ts'
 import { CallError, type Calls } from '../cluster/calls.ts'
 import { decodeDescriptor } from './descriptor.ts'
 import { CallMethod } from '../cluster/methods.ts'
@@ -29,30 +31,30 @@ export class LostGroups {
     })
   }
 
-  /** Of these suspects of this node. Whoever does not answer counts as whole. */
-  async among(suspects: readonly StoredLog[]): Promise<ReadonlySet<LogId>> {
-    const voters = new Map(
-      suspects.map(({ id, descriptor }) => [
-        id,
-        (decodeDescriptor(descriptor)?.voters ?? []).map(({ nodeId }) => nodeId),
-      ]),
+  /**
+   * Of these suspects of this node. A node that does not answer counts as intact. `recorded` names a group's voters where the
+   * metadata has recorded a change: a suspect's own log may have lost it.
+   */
+  async among(
+    suspects: readonly Pick<StoredLog, 'id' | 'descriptor'>[],
+    recorded: (id: LogId) => readonly Voter[] | undefined = () => undefined,
+  ): Promise<ReadonlySet<LogId>> {
+    const { nodeId } = this.#options
+    const groups = suspects.flatMap(({ id, descriptor }) => {
+      const voters = recorded(id) ?? decodeDescriptor(descriptor)?.voters
+      return voters === undefined ? [] : [{ id, voters: new VoterSet(voters) }]
+    })
+    const others = new Set(groups.flatMap(({ voters }) => voters.nodes))
+    others.delete(nodeId)
+    const asked = [...others].map(async (node) => {
+      const shared = groups.flatMap(({ id, voters }) => (voters.has(node) ? [id] : []))
+      return [node, new Set(await this.#ask(node, shared))] as const
+    })
+    const suspectsOf = new Map(await Promise.all(asked))
+    const lost = groups.filter(
+      ({ id, voters }) => !voters.hasQuorum((node) => suspectsOf.get(node)?.has(id) === false),
     )
-    const forgotten = new Map(suspects.map(({ id }) => [id, 1]))
-    const others = new Set([...voters.values()].flat())
-    others.delete(this.#options.nodeId)
-    await Promise.all(
-      [...others].map(async (node) => {
-        const shared = [...voters].flatMap(([id, nodes]) => (nodes.includes(node) ? [id] : []))
-        for (const id of await this.#ask(node, shared)) {
-          forgotten.set(id, (forgotten.get(id) ?? 0) + 1)
-        }
-      }),
-    )
-    return new Set(
-      [...voters].flatMap(([id, { length }]) =>
-        length - (forgotten.get(id) ?? 0) < Math.floor(length / 2) + 1 ? [id] : [],
-      ),
-    )
+    return new Set(lost.map(({ id }) => id))
   }
 
   async #ask(node: NodeId, ids: readonly LogId[]): Promise<readonly LogId[]> {

@@ -10,6 +10,7 @@ import { FrameKind } from '../cluster/frame-kinds.ts'
 import { DEFAULT_TIMING } from './options.ts'
 import { at } from './testing/fake-log.ts'
 import { GROUP, ScriptedCluster } from './testing/scripted-cluster.ts'
+import { voterSetOf } from '../cluster/liveness/testing/voters.ts'
 
 const [one, two, three] = [asNodeId(1), asNodeId(2), asNodeId(3)]
 const term = asLeaderEpoch
@@ -203,7 +204,7 @@ test('R8: who claims a group hears at once of a higher epoch; R9: no read is con
   second!.liveness.claim(GROUP, term(3))
   await cluster.until(() => group.raft.leader === 2)
   const confirm = (): Promise<boolean> =>
-    cluster.simulation.settle(second!.liveness.confirm(GROUP, [one, two], term(3)))
+    cluster.simulation.settle(second!.liveness.confirm(GROUP, voterSetOf([one, two]), term(3)))
   assert.equal(await confirm(), true)
   cluster.node.shut(GROUP)
   assert.equal(await confirm(), false)

@@ -1,11 +1,11 @@
-// The Raft groups of one node: opens them, routes frames and turns to them, and knows who leads those of others. The node among the
-// other nodes is `cluster/`.
+// The Raft groups of one node. It opens them, routes frames and timer events to them, and knows who leads the groups of other nodes.
+// Transport, liveness and RPC are in `cluster/`.
 
 import { assert } from '../base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
-import type { Voter } from '../base/voter.ts'
 import { voterOf } from '../base/directory-id.ts'
-import { isKnown, KNOWN_LEVELS } from '../base/format-level.ts'
+import { isKnown, KNOWN_LEVELS, Level } from '../base/format-level.ts'
+import type { VoterSet } from '../base/voter-set.ts'
 import { ClusterNode, type ClusterHandlers } from '../cluster/cluster-node.ts'
 import { FrameKind } from '../cluster/frame-kinds.ts'
 import type { FrameNotes } from '../cluster/transport/frames.ts'
@@ -15,9 +15,13 @@ import { Limiter } from '../env/limiter.ts'
 import type { Reader } from '../protocol/reader.ts'
 import { Writer } from '../protocol/writer.ts'
 import type { RaftTiming } from '../raft/raft.ts'
+import { tombstoneOf } from '../raft/removal.ts'
 import { BATCH_BYTES_MAX } from '../records/batch-header.ts'
-import type { LogConfig, Store } from '../storage/store.ts'
-import { decodeDescriptor, encodeDescriptor, type GroupDescriptor } from './descriptor.ts'
+import { isDiskError } from '../storage/files.ts'
+import type { LogConfig, Store, StoredLog } from '../storage/store.ts'
+import { CatchUpThrottle } from './catch-up-throttle.ts'
+import { CatchUps } from './catch-ups.ts'
+import { decodeDescriptor, encodeDescriptor, type RaftConfiguration } from './descriptor.ts'
 import { DiskReads } from './disk-reads.ts'
 import { RaftGroup } from './group.ts'
 import { decodeGroupMessage } from './group-codec.ts'
@@ -31,6 +35,7 @@ import { MeasuredTiming } from './measured-timing.ts'
 import type { GroupObserver } from './observer.ts'
 import type { AloneOptions, MultiRaftOptions } from './options.ts'
 import { type QuorumDescription, QuorumDescriptions } from './quorum.ts'
+import { RemoteStarts } from './remote-starts.ts'
 import { UnknownGroups } from './unknown-groups.ts'
 import { Wakeups } from './wakeups.ts'
 
@@ -38,7 +43,9 @@ export interface GroupSpec {
   readonly id: LogId
   readonly directory: string
   readonly config: LogConfig
-  readonly descriptor: GroupDescriptor
+  readonly descriptor: RaftConfiguration
+  /** See `LogSpec`. */
+  readonly recordedEpoch?: LeaderEpoch
   /** See `GroupOptions`. */
   readonly commitMayWait?: boolean
 }
@@ -57,7 +64,12 @@ export class MultiRaft implements GroupNode {
   readonly timing: RaftTiming
   readonly diskReads = new DiskReads()
   readonly installs = new Limiter(INSTALLS_MAX)
+  readonly throttle: CatchUpThrottle
+  readonly remoteStarts: RemoteStarts
+  readonly catchUps: CatchUps
   readonly observer: GroupObserver | undefined
+  /** As `GroupNode.established`. Must not step the group. */
+  onEstablished: ((group: RaftGroup) => void) | undefined
   readonly #env: AloneOptions['env']
   readonly #groups = new Map<LogId, RaftGroup>()
   readonly #wakeups: Wakeups
@@ -66,10 +78,11 @@ export class MultiRaft implements GroupNode {
   readonly #quorums: QuorumDescriptions
   readonly #inSync: InSyncView
   readonly #healing: Healing
+  #isRaisingLevel = false
   #closed = false
 
   private constructor({ env, store, timing, observer }: AloneOptions, cluster: ClusterNode) {
-    const { nodeId, calls, peers } = cluster
+    const { nodeId, calls } = cluster
     this.#env = env
     this.nodeId = nodeId
     this.cluster = cluster
@@ -89,7 +102,7 @@ export class MultiRaft implements GroupNode {
       nodeId,
       timers: env.timers,
       groups: this.#groups,
-      peers,
+      peers: () => cluster.peers,
       isUp: (peer) => this.isUp(peer),
       leaderOf: (id) => this.leaderOf(id)?.nodeId,
       send: (to, frame) => this.send(to, 'control', frame),
@@ -104,6 +117,20 @@ export class MultiRaft implements GroupNode {
     }
     this.#transfers = new LeaderTransfers({ ...shared, ...groups })
     this.#quorums = new QuorumDescriptions({ ...shared, ...groups })
+    const knowsMembership = (peer: NodeId): boolean => this.knowsLevel(peer, Level.MEMBERSHIP)
+    this.throttle = new CatchUpThrottle({
+      ...{ env, calls, grantsCredit: knowsMembership },
+      failed: (what, error) => this.failed(what, error),
+    })
+    this.remoteStarts = new RemoteStarts({
+      calls,
+      verify: (id, range) => this.#groups.get(id)?.verifyRemote(range),
+    })
+    this.catchUps = new CatchUps({
+      calls,
+      peers: () => cluster.peers.filter((peer) => this.isUp(peer) && knowsMembership(peer)),
+      local: () => [...this.#groups.values()].flatMap((group) => group.catchUps()),
+    })
   }
 
   /** A node by itself: every group has one voter, nothing listens. */
@@ -165,22 +192,24 @@ export class MultiRaft implements GroupNode {
   }
 
   /** What the stored replica was created with; undefined: there is none, or it is of a node by itself. */
-  descriptorOf(id: LogId): GroupDescriptor | undefined {
+  descriptorOf(id: LogId): RaftConfiguration | undefined {
     const stored = this.store.get(id)
     return stored === undefined ? undefined : decodeDescriptor(stored.descriptor)
   }
 
   /**
-   * Creates (durably) or opens this node's replica; it takes part once it is returned. Its voters are those of its creation
-   * record (law R7), whatever the spec says. Fails with StoreError `storage-full`.
+   * Creates (durably) or opens this node's replica; it takes part once it is returned. Its initial voters are those of its creation
+   * record (law R7), whatever the spec says. A replica that they don't name begins as a learner. Fails with StoreError `storage-full`.
    */
   async open(spec: GroupSpec, listenerOf: (group: RaftGroup) => GroupListener): Promise<RaftGroup> {
-    assert(!this.#closed, () => `open ${spec.id} on a closed node`)
-    assert(!this.#groups.has(spec.id), () => `${spec.id} is open already`)
-    const { id, directory, config, commitMayWait = false } = spec
-    const stored =
-      this.store.get(id) ??
-      this.store.create(id, { directory, config, descriptor: encodeDescriptor(spec.descriptor) })
+    const { id, config, commitMayWait = false } = spec
+    // The metadata has proven the level, and the directory may not have followed yet.
+    if (spec.recordedEpoch !== undefined && this.store.level < Level.MEMBERSHIP) {
+      await this.store.raiseLevel(Level.MEMBERSHIP)
+    }
+    assert(!this.#closed, () => `open ${id} on a closed node`)
+    assert(!this.#groups.has(id), () => `${id} is open already`)
+    const stored = this.store.get(id) ?? this.#create(spec)
     // Law R5: it may have been here before the journal was damaged. Where it took part since, its term is above 0.
     const { term, suspect } = stored.hardState
     if (this.store.suspect && term === 0 && !suspect) {
@@ -188,11 +217,9 @@ export class MultiRaft implements GroupNode {
     }
     stored.configure(config)
     const descriptor = decodeDescriptor(stored.descriptor) ?? spec.descriptor
+    const own = descriptor.voters.find(({ nodeId }) => nodeId === this.nodeId)
     assert(
-      descriptor.voters.some(
-        ({ nodeId, directoryId }) =>
-          nodeId === this.nodeId && directoryId === this.store.directoryId,
-      ),
+      own === undefined || own.directoryId === this.store.directoryId,
       () => `${id}: this node's directory is not a voter`,
     )
     const group: RaftGroup = new RaftGroup({
@@ -211,6 +238,16 @@ export class MultiRaft implements GroupNode {
     return group
   }
 
+  /** Law R7: an earlier replica may have been removed from this directory, and its tombstone lost. */
+  #create({ id, directory, config, descriptor, recordedEpoch: epoch }: GroupSpec): StoredLog {
+    const tombstone =
+      epoch === undefined
+        ? undefined
+        : { ...tombstoneOf({ self: this.nodeId, epoch }), suspect: this.store.suspect }
+    const encoded = encodeDescriptor(descriptor)
+    return this.store.create(id, { directory, config, descriptor: encoded, tombstone })
+  }
+
   /** Stops taking part; the stored replica stays. */
   shut(id: LogId): void {
     const group = this.#groups.get(id)
@@ -227,13 +264,10 @@ export class MultiRaft implements GroupNode {
     return this.cluster.isUp(node)
   }
 
-  lacksSpace(voters: readonly Voter[]): boolean {
+  lacksSpace(voters: VoterSet): boolean {
     const full = this.cluster.fullPeers
-    if (full.size === 0 || !voters.some(({ nodeId }) => full.has(nodeId))) return false
-    const able = voters.filter(
-      ({ nodeId }) => nodeId === this.nodeId || (this.isUp(nodeId) && !full.has(nodeId)),
-    )
-    return able.length * 2 <= voters.length
+    if (full.size === 0 || !voters.nodes.some((node) => full.has(node))) return false
+    return !voters.hasQuorum((node) => node === this.nodeId || (this.isUp(node) && !full.has(node)))
   }
 
   /** A node may run an older build again for a while, also once the cluster's level is above that. */
@@ -281,13 +315,29 @@ export class MultiRaft implements GroupNode {
     this.cluster.liveness?.termChanged(group)
   }
 
-  confirm(group: LogId, voters: readonly NodeId[], epoch: LeaderEpoch): Promise<boolean> {
-    if (voters.length === 1) return Promise.resolve(true)
+  confirm(group: LogId, voters: VoterSet, epoch: LeaderEpoch): Promise<boolean> {
+    if (voters.nodes.length === 1) return Promise.resolve(true)
     return this.cluster.liveness?.confirm(group, voters, epoch) ?? Promise.resolve(false)
   }
 
   heal(group: RaftGroup): void {
     this.#healing.heal(group)
+  }
+
+  established(group: RaftGroup): void {
+    this.onEstablished?.(group)
+  }
+
+  raiseLevel(level: number): void {
+    if (this.#isRaisingLevel) return
+    this.#isRaisingLevel = true
+    this.store
+      .raiseLevel(level)
+      .catch((error: unknown) => {
+        // On a full disk the leader's next attempt leads here again.
+        if (!this.#closed && !isDiskError(error, 'ENOSPC')) this.failed('the feature level', error)
+      })
+      .finally(() => (this.#isRaisingLevel = false))
   }
 
   failed(what: string, error: unknown): never {
@@ -357,6 +407,7 @@ export class MultiRaft implements GroupNode {
     this.#wakeups.close()
     this.#inSync.close()
     this.#transfers.close()
+    this.throttle.close()
     for (const id of [...this.#groups.keys()]) this.shut(id)
     this.#healing.close()
     await this.cluster.close()
@@ -371,7 +422,7 @@ export class MultiRaft implements GroupNode {
         return true
       case FrameKind.GROUP_HERE:
         // All groups hear of a node that is down when it is up.
-        if (this.isUp(from.nodeId)) this.#groups.get(readGroupId(reader))?.peerUp(from.nodeId)
+        if (this.isUp(from.nodeId)) this.#onGroupHere(from.nodeId, readGroupId(reader))
         return true
       case FrameKind.LAGGING:
         this.#inSync.receive(from.nodeId, reader)
@@ -381,6 +432,11 @@ export class MultiRaft implements GroupNode {
     }
   }
 
+  #onGroupHere(from: NodeId, id: LogId): void {
+    const group = this.#groups.get(id)
+    if (group?.peers.isTracked(from) === true) group.peerUp(from)
+  }
+
   #onGroupFrame(from: NodeIdentity, reader: Reader): void {
     const message = decodeGroupMessage(reader)
     const group = this.#groups.get(message.group)
@@ -388,15 +444,13 @@ export class MultiRaft implements GroupNode {
       this.#unknown.onMessage(from.nodeId, message.group, message.message)
       return
     }
-    const voter = group.voters.find(({ nodeId }) => nodeId === from.nodeId)
-    // Law R6: the node with another directory is another replica.
-    if (voter === undefined || voter.directoryId !== voterOf(from.directoryId)) return
+    if (!group.peers.admits(from.nodeId, voterOf(from.directoryId))) return
     group.receive(from.nodeId, message)
   }
 
   *#groupsWith(peer: NodeId): Iterable<RaftGroup> {
     for (const group of [...this.#groups.values()]) {
-      if (group.voters.some(({ nodeId }) => nodeId === peer)) yield group
+      if (group.peers.isTracked(peer)) yield group
     }
   }
 }

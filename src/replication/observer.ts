@@ -17,6 +17,6 @@ export interface GroupObserver {
 export type ObservedGroup = Pick<RaftGroup, 'id' | 'voters' | 'stored'> & {
   readonly raft: Pick<
     RaftGroup['raft'],
-    'role' | 'term' | 'leader' | 'commit' | 'end' | 'established' | 'suspect'
+    'role' | 'term' | 'leader' | 'commit' | 'end' | 'established' | 'suspect' | 'voters' | 'floor'
   >
 }

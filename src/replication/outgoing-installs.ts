@@ -10,6 +10,7 @@ import { comparePositions } from '../base/position.ts'
 import type { InstallPlan } from '../raft/events.ts'
 import type { Raft } from '../raft/raft.ts'
 import type { Snapshot, StoredLog } from '../storage/store.ts'
+import { hasConfiguration } from './epoch-starts-codec.ts'
 import { encodeGroupMessage, SNAPSHOT_BYTES_MAX, type WireBatch } from './group-codec.ts'
 import type { GroupNode } from './group-node.ts'
 import { isTransactionalSnapshot } from './transaction-level.ts'
@@ -46,8 +47,9 @@ export class OutgoingInstalls {
     this.#options = options
   }
 
-  /** A build from before logs could begin above their log start never gets one that does. */
-  isReadable(to: NodeId, { begin, logStart }: InstallPlan): boolean {
+  /** An earlier build may know neither configurations nor logs that begin above their log start. */
+  isReadable(to: NodeId, { begin, logStart, epochs }: InstallPlan): boolean {
+    if (hasConfiguration(epochs)) return this.#options.node.knowsLevel(to, Level.MEMBERSHIP)
     return begin === logStart || this.#options.node.knowsLevel(to, Level.TIERS)
   }
 
@@ -118,7 +120,9 @@ export class OutgoingInstalls {
     const { held, read } = await stored.snapshots.survey()
     const usable = held.filter(({ offset }) => offset >= begin)
     const committed = usable.filter((at) => comparePositions(at, raft.commit) <= 0)
-    for (const at of new Set([...committed.toReversed(), ...usable.slice(0, 1)])) {
+    // That does not hold where a learner begins above this replica's local start.
+    const oldest = begin <= Math.max(stored.localStart, raft.logStart) ? usable.slice(0, 1) : []
+    for (const at of new Set([...committed.toReversed(), ...oldest])) {
       const snapshot = await read(at)
       if (snapshot !== undefined && snapshot.bytes.length <= SNAPSHOT_BYTES_MAX) return { snapshot }
     }

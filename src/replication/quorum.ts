@@ -2,6 +2,7 @@
 
 import { asLogId, type LogId, type NodeId, type Offset } from '../base/brand.ts'
 import { comparePositions } from '../base/position.ts'
+import type { Voter } from '../base/voter.ts'
 import { NOTHING } from '../raft/durability.ts'
 import { CallError } from '../cluster/calls.ts'
 import type { RaftGroup } from './group.ts'
@@ -12,7 +13,10 @@ export interface QuorumDescription {
   readonly leader: number
   readonly leaderEpoch: number
   readonly highWatermark: number
+  /** Of both sets during a change. */
   readonly voters: readonly QuorumVoter[]
+  /** The learners; absent if there are none. */
+  readonly observers?: readonly QuorumVoter[]
 }
 
 export interface QuorumVoter {
@@ -60,15 +64,17 @@ export class QuorumDescriptions {
   #here(id: LogId): QuorumDescription | undefined {
     const group = this.#node.get(id)
     if (group?.raft.role !== 'leader') return undefined
+    const { learners } = group.peers
+    const describe = ({ nodeId, directoryId }: Voter): QuorumVoter => ({
+      ...{ nodeId, directoryId },
+      ...this.#progressOf(group, nodeId),
+    })
     return {
       leader: this.#node.nodeId,
       leaderEpoch: group.raft.term,
       highWatermark: group.raft.commit.offset,
-      voters: group.voters.map(({ nodeId, directoryId }) => ({
-        nodeId,
-        directoryId,
-        ...this.#progressOf(group, nodeId),
-      })),
+      voters: group.voters.map(describe),
+      ...(learners.length > 0 ? { observers: learners.map(describe) } : {}),
     }
   }
 

@@ -10,7 +10,18 @@ import type { MultiRaft } from './multiraft.ts'
 /** That are looked at before others have their turn. */
 const GROUPS_PER_TURN = 500
 
-export function declareReplicationMetrics(metrics: Metrics, node: Pick<MultiRaft, 'groups'>): void {
+export function declareReplicationMetrics(
+  metrics: Metrics,
+  node: Pick<MultiRaft, 'groups'> & { readonly throttle: { readonly sentBytes: number } },
+): void {
+  metrics.read(
+    'counter',
+    {
+      name: 'chronik_catch_up_bytes_total',
+      help: 'Bytes that this node has sent to new replicas, and to throttled replicas that were catching up',
+    },
+    () => node.throttle.sentBytes,
+  )
   metrics.readEach(
     'gauge',
     {
@@ -50,6 +61,8 @@ function addLags({ raft, stored }: RaftGroup, lags: Map<NodeId, number>): void {
   // Whoever has said nothing in this epoch may hold all that came before it.
   const epochStart = stored.epochs.entries.at(-1)?.start ?? 0
   for (const [nodeId, { match }] of raft.followers) {
+    // A new replica is expected to lag.
+    if (!raft.voters.has(nodeId)) continue
     const lag = raft.end.offset - (comparePositions(match, NOTHING) > 0 ? match.offset : epochStart)
     lags.set(nodeId, (lags.get(nodeId) ?? 0) + lag)
   }

@@ -2,14 +2,15 @@
 
 import { asOffset, type NodeId, type Offset } from '../base/brand.ts'
 import { comparePositions } from '../base/position.ts'
+import type { VoterSet } from '../base/voter-set.ts'
 import type { RaftGroup } from './group.ts'
 
 /**
- * Compaction leaves tombstones from here on. Those that a follower is about to get, or it would have to begin anew; and all of
- * them between two voters, of whom neither could be healed from the other without them.
+ * Compaction keeps tombstones and markers from here on: those that a reachable follower or learner has yet to get, since it would
+ * otherwise need a new install. A set of two voters keeps all of them, because neither could be healed from the other without them.
  */
-export function tombstonesKeptFrom({ voters, raft }: Pick<RaftGroup, 'voters' | 'raft'>): Offset {
-  if (voters.length === 2) return asOffset(0)
+export function tombstonesKeptFrom({ raft }: Pick<RaftGroup, 'raft'>): Offset {
+  if (raft.voters.sets.some(({ length }) => length === 2)) return asOffset(0)
   let kept = raft.commit.offset
   for (const { state, match } of raft.followers.values()) {
     if (state !== 'down' && match.offset < kept) kept = match.offset
@@ -17,15 +18,17 @@ export function tombstonesKeptFrom({ voters, raft }: Pick<RaftGroup, 'voters' | 
   return kept
 }
 
-/** As leader: the other voters are whole, can be reached and hold what is committed, so that they can heal this one. */
-export function canSpare(
-  { voters, raft }: Pick<RaftGroup, 'voters' | 'raft'>,
-  node: NodeId,
-): boolean {
-  if (raft.role !== 'leader' || voters.length < 3) return false
+/** As leader: the other voters are intact, reachable and hold what is committed, so they can heal this follower. */
+export function canSpare({ raft }: Pick<RaftGroup, 'raft'>, node: NodeId): boolean {
+  const { role, voters: voterSet } = raft
+  if (role !== 'leader' || !canHealSuspect(voterSet, node)) return false
   for (const [other, { answered, suspect, match }] of raft.followers) {
-    if (other === node) continue
+    if (other === node || !voterSet.has(other)) continue
     if (!answered || suspect || comparePositions(match, raft.commit) < 0) return false
   }
   return true
 }
+
+/** Law R5: a majority of each set must vouch for a suspect without its help. A set of fewer than three voters can't. */
+export const canHealSuspect = (voterSet: VoterSet, node: NodeId): boolean =>
+  voterSet.hasQuorum((voter) => voter !== node)

@@ -1,5 +1,7 @@
 // Replicas of this node that forgot what they had promised (law R5), as its data directory tells: whether others can vouch for them.
 
+import { comparePositions } from '../base/position.ts'
+import { VoterSet } from '../base/voter-set.ts'
 import type { JournalDamage, Store, StoredLog } from '../storage/store.ts'
 import { decodeDescriptor } from './descriptor.ts'
 
@@ -15,7 +17,9 @@ export function damageRefusal({ logs }: JournalDamage, nodesOfCluster: number): 
       : 'in a two-node cluster a node cannot recover its data from the other node, which may lack ' +
           'records that this one acknowledged. Restore the directory from a copy'
   }
-  const alone = logs.filter(({ descriptor }) => votersOf(descriptor) === 1)
+  const alone = logs.filter(
+    ({ descriptor, voters }) => sizeOf(voters ?? initialVoters(descriptor)) === 1,
+  )
   if (alone.length === 0) return undefined
   const only = [...new Set(alone.map(({ directory }) => directory.replace(/\.\d+$/, '')))]
   const named = only.slice(0, 5)
@@ -26,9 +30,19 @@ export function damageRefusal({ logs }: JournalDamage, nodesOfCluster: number): 
   )
 }
 
-function votersOf(descriptor: Uint8Array): number {
-  return decodeDescriptor(descriptor)?.voters.length ?? 1
+/** Undefined for a replica of a single node from before descriptors. */
+function initialVoters(descriptor: Uint8Array): VoterSet | undefined {
+  const initial = decodeDescriptor(descriptor)
+  return initial && new VoterSet(initial.voters)
 }
+
+/** The configuration that the stored log ends with; undefined as for `initialVoters`. */
+export const votersOf = ({ descriptor, epochs }: StoredLog): VoterSet | undefined =>
+  epochs.entries.at(-1)?.voters ?? initialVoters(descriptor)
+
+/** Of the larger set. */
+const sizeOf = (voters: VoterSet | undefined): number =>
+  Math.max(1, ...(voters?.sets.map(({ length }) => length) ?? []))
 
 export function suspectsIn(store: Pick<Store, 'logs'>): readonly StoredLog[] {
   return [...store.logs()].filter(({ hardState }) => hardState.suspect)
@@ -40,4 +54,9 @@ export function isWhole(store: Pick<Store, 'logs' | 'suspect'>): boolean {
 }
 
 /** Nobody can vouch for what such a replica has promised: it stays a suspect. */
-export const isOfFew = ({ descriptor }: StoredLog): boolean => votersOf(descriptor) < VOTERS_MIN
+export const isOfFew = (log: StoredLog): boolean =>
+  !isBehind(log) && sizeOf(votersOf(log)) < VOTERS_MIN
+
+/** A log below its floor shows an outdated configuration. */
+const isBehind = ({ end, hardState: { floor } }: StoredLog): boolean =>
+  floor !== undefined && comparePositions(end, floor) < 0

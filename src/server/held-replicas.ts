@@ -3,6 +3,8 @@
 
 import type { LogId, NodeId } from '../base/brand.ts'
 import { minInSyncOf } from '../base/config/topic-configs.ts'
+import { NO_EPOCH } from '../base/epoch-table.ts'
+import { VoterSet } from '../base/voter-set.ts'
 import {
   logIdOf,
   METADATA_LOG_DIRECTORY,
@@ -10,13 +12,15 @@ import {
   type MetadataImage,
 } from '../controller/metadata-image.ts'
 import type { MetadataView } from '../controller/metadata-view.ts'
+import { membershipOf } from '../controller/reassignment/membership.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 
 export interface HeldReplica {
   readonly id: LogId
   /** `<topic>-<partition>`, for people. */
   readonly name: string
-  /** The nodes that hold one, this one among them. */
+  readonly voterSet: VoterSet
+  /** The nodes of `voterSet`, this one among them. */
   readonly replicas: readonly NodeId[]
   /** How many have to be in sync for `acks=all`. */
   readonly minInSync: number
@@ -28,18 +32,29 @@ export interface HeldBy {
   readonly node: Pick<MultiRaft, 'get' | 'surelyInSync'>
 }
 
-/** The metadata log first; each is described when it is taken. */
+/** The metadata log first; each is described when it is taken. A learner is left out, since no commit waits for it. */
 export function* heldReplicas({ nodeId, controller, node }: HeldBy): Generator<HeldReplica> {
   const { topics }: MetadataImage = controller.image
-  const members = node.get(METADATA_LOG_ID)?.voters.map((voter) => voter.nodeId) ?? [nodeId]
-  const metadata = { id: METADATA_LOG_ID, name: METADATA_LOG_DIRECTORY }
-  yield { ...metadata, replicas: members, minInSync: 1 }
+  const metadata =
+    node.get(METADATA_LOG_ID)?.voterSet ?? new VoterSet([{ nodeId, directoryId: '' }])
+  if (metadata.has(nodeId)) {
+    const name = METADATA_LOG_DIRECTORY
+    yield { id: METADATA_LOG_ID, name, voterSet: metadata, replicas: metadata.nodes, minInSync: 1 }
+  }
   for (const topic of topics.values()) {
     const config = controller.topicConfigs(topic)
-    for (const { index, replicas } of topic.partitions) {
-      if (!replicas.includes(nodeId)) continue
+    for (const partition of topic.partitions) {
+      if (!partition.replicas.includes(nodeId)) continue
+      const id = logIdOf(topic, partition.index)
+      const { voters, epoch = NO_EPOCH } = membershipOf(partition)
+      // The local log knows of a change before the controller does, unless it lags behind the recorded one.
+      const group = node.get(id)
+      const voterSet =
+        group && group.raft.end.epoch >= epoch ? group.voterSet : new VoterSet(voters)
+      if (!voterSet.has(nodeId)) continue
+      const { nodes: replicas } = voterSet
       const minInSync = minInSyncOf(config, replicas.length)
-      yield { id: logIdOf(topic, index), name: `${topic.name}-${index}`, replicas, minInSync }
+      yield { id, name: `${topic.name}-${partition.index}`, voterSet, replicas, minInSync }
     }
   }
 }

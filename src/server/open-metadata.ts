@@ -7,6 +7,7 @@ import { levelProblem, type LevelRange } from '../base/format-level.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Broker } from '../broker/broker.ts'
 import { CallMethod } from '../cluster/methods.ts'
+import { VoterSteps } from '../broker/voter-steps.ts'
 import { ClusterController, type ControllerLink } from '../controller/cluster-controller.ts'
 import { Controller } from '../controller/controller.ts'
 import { DirectoryLevel } from '../controller/directory-level.ts'
@@ -78,6 +79,8 @@ export async function openMetadata(
     : local
   closing.add('controller', () => local.close())
   known.metadata = controller
+  const steps = new VoterSteps({ env, node, controller })
+  closing.add('voter steps', () => steps.close())
   parts.followMetadata(controller)
   // A start begins with a snapshot of the metadata, which may name topics whose deletion this node had carried out: their logs
   // must not be made anew (law R7).

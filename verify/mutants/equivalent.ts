@@ -82,7 +82,7 @@ export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
     'the node hears again what it knows',
   'incoming-install.ts /IncomingInstall/take unset: this.#gathering = undefined #2':
     'what is whole is continued by no piece; until the next begins only its memory is held',
-  'read-rounds.ts /ReadRounds/advanced always: waiter.voters.includes(node)':
+  'read-index-batcher.ts /ReadIndexBatcher/advanced always: waiter.voters.has(node)':
     'an answer of one who is no voter confirms nothing',
   'versioned-list.ts /VersionedList/change always: this.#changes.length > 2 * this.#entries.size + 32':
     'it only says how often what was replaced is let go',
@@ -91,15 +91,13 @@ export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
   ['versioned-list.ts /VersionedList/change unset: ' +
   'this.#changes = this.#changes.filter((change) => this.#isCurrent(change))']:
     'what was replaced is passed over: letting it go only saves memory and time',
-  'multiraft.ts /MultiRaft/groupsWith always: group.voters.some(({ nodeId }) => nodeId === peer)':
-    'a group takes no notice of a node that is none of its voters',
-  'multiraft.ts /MultiRaft/groupsWith always: nodeId === peer':
+  'multiraft.ts /MultiRaft/groupsWith always: group.peers.isTracked(peer)':
     'a group takes no notice of a node that is none of its voters',
   'multiraft.ts /MultiRaft/open never: suspect': 'what is suspect is saved as it is',
   'append-frame.ts /AppendFrame/sendTo always: this.#release':
     'a frame without lent memory has nothing to give back when it is taken',
-  'sending.ts /Replication/sendAppend always: bytes > 0':
+  'replicator.ts /Replicator/sendAppend always: bytes > 0':
     'what has no bytes takes nothing of the window',
-  'sending.ts /Replication/readAndSend never: from === below':
+  'replicator.ts /Replicator/readAndSend never: from === below':
     'a read of nothing, at the end of the log, answers with nothing, from memory',
 }

@@ -1,7 +1,8 @@
 // Clients ask for metadata in the moment in which a leader dies. Who hears that nobody leads asks again a tenth of a second later, or
 // much later, when the next leader has long been there: so the answer waits for the election, where there can be one.
 
-import type { NodeId } from '../../base/brand.ts'
+import { VoterSet } from '../../base/voter-set.ts'
+import { membershipOf } from '../../controller/reassignment/membership.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Services } from '../services.ts'
 import type { PartitionDescription } from './topic-description.ts'
@@ -10,25 +11,28 @@ import type { PartitionDescription } from './topic-description.ts'
 const ELECTION_MS_MAX = 200
 const LOOK_EVERY_MS = 5
 
-type Described = Pick<PartitionDescription, 'errorCode' | 'partitionIndex' | 'replicaNodes'>
+type Described = Pick<PartitionDescription, 'errorCode' | 'partitionIndex'>
 
 interface TopicDescription {
   readonly topicId?: string | undefined
   readonly partitions: readonly Described[]
 }
 
-/** Tells whether all have a leader that lack one now, though most of their replicas are up; undefined: none is of that kind. */
+/** Tells whether all have a leader that lack one now, though a majority of their voters are up; undefined: none is of that kind. */
 export function electionsOf(
   { cluster, controller }: Pick<Services, 'cluster' | 'controller'>,
   topics: readonly TopicDescription[],
 ): (() => boolean) | undefined {
-  const isElecting = ({ errorCode, replicaNodes }: Described): boolean => {
+  const isElecting = (topicId: string, { errorCode, partitionIndex }: Described): boolean => {
     if (errorCode !== ErrorCode.LEADER_NOT_AVAILABLE) return false
-    const up = replicaNodes.filter((node) => cluster.isUp(node as NodeId))
-    return up.length > replicaNodes.length / 2
+    const partition = controller.image.topicsById.get(topicId)?.partitions[partitionIndex]
+    if (partition === undefined) return false
+    return new VoterSet(membershipOf(partition).voters).hasQuorum((node) => cluster.isUp(node))
   }
   const left = topics.flatMap(({ topicId = '', partitions }) =>
-    partitions.filter(isElecting).map(({ partitionIndex }) => ({ topicId, partitionIndex })),
+    partitions
+      .filter((one) => isElecting(topicId, one))
+      .map(({ partitionIndex }) => ({ topicId, partitionIndex })),
   )
   if (left.length === 0) return undefined
   return () => {

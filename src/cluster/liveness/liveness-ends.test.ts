@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asLogId } from '../../base/brand.ts'
 import { settled } from '../testing/manual-timers.ts'
 import { GROUP as group, lead, started, World } from './testing/world.ts'
+import { voterSetOf } from './testing/voters.ts'
 
 const epoch = asLeaderEpoch
 
@@ -30,7 +31,7 @@ test('a read that waits is confirmed although the term was told again; not once 
   await world.runFor(50)
   const [one] = world.nodes
   const voters = world.nodes.map(({ id }) => id)
-  const confirm = (): Promise<boolean> => one!.liveness.confirm(group, voters, epoch(3))
+  const confirm = (): Promise<boolean> => one!.liveness.confirm(group, voterSetOf(voters), epoch(3))
   const told = confirm()
   one!.liveness.termChanged(group)
   const risen = (async () => {
@@ -50,7 +51,7 @@ test('a read is confirmed for the epoch that is claimed, for no other', async ()
   const [one] = world.nodes
   const voters = world.nodes.map(({ id }) => id)
   const confirmed = Promise.all(
-    [2, 3, 4].map((at) => one!.liveness.confirm(group, voters, epoch(at))),
+    [2, 3, 4].map((at) => one!.liveness.confirm(group, voterSetOf(voters), epoch(at))),
   )
   await world.runFor(500)
   assert.deepEqual(await confirmed, [false, true, false])
@@ -75,7 +76,7 @@ test('a node that has ended says nothing, hears nothing and confirms nothing', a
   const voters = world.nodes.map(({ id }) => id)
   const confirmed: boolean[] = []
   const confirm = (): void =>
-    void one!.liveness.confirm(group, voters, epoch(3)).then((is) => confirmed.push(is))
+    void one!.liveness.confirm(group, voterSetOf(voters), epoch(3)).then((is) => confirmed.push(is))
   confirm()
   one!.liveness.close()
   confirm()

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, type LeaderEpoch, type LogId } from '../../base/brand.ts'
 import { World, type TestNode } from './testing/world.ts'
+import { voterSetOf } from './testing/voters.ts'
 
 const SEEDS = 25
 const CHAOS_MS = 2_000
@@ -88,7 +89,7 @@ class Schedule {
     this.calls.add(call)
     this.observe()
     const voters = nodes.map(({ id }) => id)
-    return node.liveness.confirm(group, voters, epoch).then((confirmed) => {
+    return node.liveness.confirm(group, voterSetOf(voters), epoch).then((confirmed) => {
       this.calls.delete(call)
       if (confirmed) this.#check(node, call)
       else this.refused += 1

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asLogId } from '../../base/brand.ts'
 import { HEARTBEAT_BYTES_MAX } from './heartbeat.ts'
 import { GROUP as group, lead, started, type World } from './testing/world.ts'
+import { voterSetOf } from './testing/voters.ts'
 
 const epoch = asLeaderEpoch
 const voters = (world: World): World['nodes'][number]['id'][] => world.nodes.map(({ id }) => id)
@@ -41,7 +42,7 @@ test('a read that waits for a majority is confirmed as soon as there is one', as
   for (const id of [2, 3]) world.disconnect(1, id)
   await world.runFor(10)
   const { liveness } = world.node(1)
-  const confirmed = liveness.confirm(group, voters(world), epoch(3))
+  const confirmed = liveness.confirm(group, voterSetOf(voters(world)), epoch(3))
   await world.runFor(50)
   const before = world.sim.nowMs
   world.connect(1, 2)
@@ -131,7 +132,7 @@ test('ten thousand claims arrive whole, in bounded frames', async () => {
   assert.ok(link.frames < 150, `${link.frames} frames`)
   assert.ok(world.link(2, 1).bytesMax <= HEARTBEAT_BYTES_MAX)
   // Node 2 is a member of none of them, and says so.
-  const confirmed = world.node(1).liveness.confirm(ids[9_999]!, voters(world), epoch(7))
+  const confirmed = world.node(1).liveness.confirm(ids[9_999]!, voterSetOf(voters(world)), epoch(7))
   await world.runFor(500)
   for (const id of ids) world.node(2).epochs.set(id, epoch(7))
   for (const id of ids) world.node(2).liveness.termChanged(id)
@@ -189,16 +190,27 @@ test('a read is confirmed by a majority within a round trip', async () => {
   await world.runFor(50)
   const before = world.sim.nowMs
   const { liveness } = world.node(1)
-  assert.equal(await world.sim.settle(liveness.confirm(group, voters(world), epoch(3))), true)
+  assert.equal(
+    await world.sim.settle(liveness.confirm(group, voterSetOf(voters(world)), epoch(3))),
+    true,
+  )
   assert.ok(world.sim.nowMs - before < 1.3, `${world.sim.nowMs - before} ms`)
-  assert.equal(await liveness.confirm(group, voters(world), epoch(2)), false, 'no such claim')
-  assert.equal(await liveness.confirm(group, [world.node(1).id], epoch(3)), true, 'sole voter')
+  assert.equal(
+    await liveness.confirm(group, voterSetOf(voters(world)), epoch(2)),
+    false,
+    'no such claim',
+  )
+  assert.equal(
+    await liveness.confirm(group, voterSetOf([world.node(1).id]), epoch(3)),
+    true,
+    'sole voter',
+  )
 })
 
 test('a read right after the claim is confirmed: the claim travels with the round', async () => {
   const world = await started()
   lead(world, 3)
-  const confirmed = world.node(1).liveness.confirm(group, voters(world), epoch(3))
+  const confirmed = world.node(1).liveness.confirm(group, voterSetOf(voters(world)), epoch(3))
   assert.equal(await world.sim.settle(confirmed), true)
 })
 
@@ -212,7 +224,7 @@ test('many reads of many groups cost one question per peer and round trip', asyn
   for (let turn = 0; turn < 20; turn++) {
     for (let i = 0; i < 500; i++) {
       const id = asLogId(`group-${i % 100}`)
-      confirmed.push(world.node(1).liveness.confirm(id, voters(world), epoch(3)))
+      confirmed.push(world.node(1).liveness.confirm(id, voterSetOf(voters(world)), epoch(3)))
     }
     await world.runFor(0.1)
   }
@@ -225,7 +237,8 @@ test('a read is not confirmed where a majority is missing, contested or given up
   lead(world, 3)
   await world.runFor(50)
   const { liveness } = world.node(1)
-  const confirm = (): Promise<boolean> => liveness.confirm(group, voters(world), epoch(3))
+  const confirm = (): Promise<boolean> =>
+    liveness.confirm(group, voterSetOf(voters(world)), epoch(3))
   world.node(2).pause()
   world.node(3).pause()
   const missing = confirm()
@@ -252,7 +265,8 @@ test('a voter that cannot vouch for its epoch is not counted', async () => {
   lead(world, 3)
   await world.runFor(50)
   const { liveness } = world.node(1)
-  const confirm = (): Promise<boolean> => liveness.confirm(group, voters(world), epoch(3))
+  const confirm = (): Promise<boolean> =>
+    liveness.confirm(group, voterSetOf(voters(world)), epoch(3))
   assert.equal(await world.sim.settle(confirm(), { withinMs: 500 }), false)
   world.node(2).unknown.delete(group)
   world.node(2).liveness.termChanged(group)
@@ -272,7 +286,7 @@ test('a group that is opened after its leader claimed it hears of that, and coun
   world.node(2).unknown.delete(group)
   world.node(2).liveness.opened(group)
   assert.deepEqual(world.node(2).takeEvents(), ['claim orders-0 1 3'])
-  const confirmed = world.node(1).liveness.confirm(group, voters(world), epoch(3))
+  const confirmed = world.node(1).liveness.confirm(group, voterSetOf(voters(world)), epoch(3))
   assert.equal(await world.sim.settle(confirmed), true)
 })
 
@@ -287,9 +301,12 @@ test('a slow voter delays its own groups only', async () => {
   await world.runFor(500)
   const { liveness } = world.node(1)
   const begun = world.sim.nowMs
-  const slowOne = liveness.confirm(slow, voters(world), epoch(3))
+  const slowOne = liveness.confirm(slow, voterSetOf(voters(world)), epoch(3))
   for (let i = 0; i < 10; i++) {
-    assert.equal(await world.sim.settle(liveness.confirm(group, voters(world), epoch(3))), true)
+    assert.equal(
+      await world.sim.settle(liveness.confirm(group, voterSetOf(voters(world)), epoch(3))),
+      true,
+    )
   }
   assert.ok(world.sim.nowMs - begun < 20, `${world.sim.nowMs - begun} ms`)
   assert.equal(await world.sim.settle(slowOne), true)
@@ -334,7 +351,7 @@ test('an answer counts only with all objections that belong to it', async () => 
   for (const id of ids) world.node(1).epochs.set(id, epoch(3))
   for (const id of ids) liveness.claim(id, epoch(3))
   // Its answer comes with the first of two frames of objections, the one to the last group is in the second.
-  const confirmed = liveness.confirm(last, voters(world), epoch(3))
+  const confirmed = liveness.confirm(last, voterSetOf(voters(world)), epoch(3))
   assert.equal(await world.sim.settle(confirmed), false)
   assert.ok(world.node(1).takeEvents().includes('higher group-599 9 from 2'))
 })

@@ -10,6 +10,7 @@
 
 import { assert } from '../../base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '../../base/brand.ts'
+import type { VoterSet } from '../../base/voter-set.ts'
 import type { Timer } from '../../env/env.ts'
 import {
   decodeHeartbeat,
@@ -24,7 +25,7 @@ import {
 } from './heartbeat.ts'
 import type { DownReason, LivenessOptions, Process } from './liveness-options.ts'
 import { LivePeer, type OwnNews, type PeerClaim, type ToldStatus } from './peer.ts'
-import { ReadRounds } from './read-rounds.ts'
+import { ReadIndexBatcher } from './read-index-batcher.ts'
 import { VersionedList } from './versioned-list.ts'
 
 /**
@@ -43,7 +44,7 @@ export class Liveness {
   readonly #electionTimeoutMs: number
   readonly #peers: Map<NodeId, LivePeer>
   readonly #claims = new VersionedList<LogId, LeaderEpoch>()
-  readonly #rounds: ReadRounds
+  readonly #rounds: ReadIndexBatcher
   #status: ToldStatus = { version: 0, bytes: new Uint8Array() }
   #sessions = 0
   #ticks = 0
@@ -60,7 +61,7 @@ export class Liveness {
     this.#intervalMs = intervalMs
     this.#electionTimeoutMs = electionTimeoutMs
     this.#peers = new Map(peers.map((node) => [node, new LivePeer(node)]))
-    this.#rounds = new ReadRounds({
+    this.#rounds = new ReadIndexBatcher({
       env,
       self: self.nodeId,
       timeoutMs: options.confirmTimeoutMs ?? 2 * electionTimeoutMs,
@@ -156,11 +157,11 @@ export class Liveness {
   }
 
   /**
-   * Law R9: true once a majority of the voters, this node counted, has said in a round that began after this call that it
+   * Law R9: true once a majority of each voter set, this node counted, has said in a round that began after this call that it
    * knows the claim and no higher epoch. False when the claim does not stand, is given up or contested, or after the
    * timeout. Calls of one group in one round share it.
    */
-  confirm(group: LogId, voters: readonly NodeId[], epoch: LeaderEpoch): Promise<boolean> {
+  confirm(group: LogId, voters: VoterSet, epoch: LeaderEpoch): Promise<boolean> {
     const claim = this.#claims.get(group)
     // This node counts by the same test as the others.
     const own = this.#options.handlers.epochOf(group)

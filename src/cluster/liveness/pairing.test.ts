@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId } from '../../base/brand.ts'
 import { encodeHeartbeat, type ClaimNews, type Heartbeat, type ObjectionNews } from './heartbeat.ts'
 import { GROUP as group, OnePeer, PEER, SELF } from './testing/one-peer.ts'
+import { voterSetOf } from './testing/voters.ts'
 
 const epoch = asLeaderEpoch
 const claimNews = (after: number, ...entries: ClaimNews[]): Partial<Heartbeat> => ({
@@ -86,7 +87,7 @@ test('an objection that is no higher epoch makes the peer uncounted, nothing els
   const node = OnePeer.up()
   node.liveness.claim(group, epoch(3))
   await node.turn()
-  const confirmed = node.liveness.confirm(group, [SELF, PEER.nodeId], epoch(3))
+  const confirmed = node.liveness.confirm(group, voterSetOf([SELF, PEER.nodeId]), epoch(3))
   await node.turn()
   const { round } = node.last()
   const entries = [{ ...objection, objection: epoch(3) }]
@@ -149,11 +150,11 @@ test('one question is on its way at most; the next follows its answer at once', 
   liveness.claim(other, epoch(3))
   await node.turn()
   node.tell({}, { claims: 2 })
-  const first = liveness.confirm(group, [SELF, PEER.nodeId], epoch(3))
+  const first = liveness.confirm(group, voterSetOf([SELF, PEER.nodeId]), epoch(3))
   await node.turn()
   const asked = sent.length
   const { round } = node.last()
-  const second = liveness.confirm(other, [SELF, PEER.nodeId], epoch(3))
+  const second = liveness.confirm(other, voterSetOf([SELF, PEER.nodeId]), epoch(3))
   await node.turn()
   assert.equal(sent.length, asked)
   node.tell({}, { claims: 2, round })
@@ -168,7 +169,7 @@ test('one question is on its way at most; the next follows its answer at once', 
 test('an own higher epoch ends what waits for a confirmation', async () => {
   const node = OnePeer.up()
   node.liveness.claim(group, epoch(3))
-  const confirmed = node.liveness.confirm(group, [SELF, PEER.nodeId], epoch(3))
+  const confirmed = node.liveness.confirm(group, voterSetOf([SELF, PEER.nodeId]), epoch(3))
   await node.turn()
   node.epochs.set(group, epoch(4))
   node.liveness.termChanged(group)

@@ -46,7 +46,7 @@ export class StableRecords {
     const end = this.lastStableOffset
     if (end !== undefined) return end
     const { log, producers } = this.#options
-    const isPlain = producers.failedWithoutTransactions && log.voters.length === 1
+    const isPlain = producers.failedWithoutTransactions && log.isSoleVoter
     return isPlain ? log.highWatermark : undefined
   }
 

@@ -17,6 +17,7 @@ import {
 import { KNOWN_LEVELS } from '../../base/format-level.ts'
 import type { EpochTable } from '../../base/epoch-table.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
+import { VoterSet } from '../../base/voter-set.ts'
 import { stampBatches, summarizeBatches } from '../../records/batch-header.ts'
 import type { ReadRequest, SegmentInfo, Snapshots, StoredBytes } from '../../storage/store.ts'
 import { COMMITTED, CommitWaiters } from '../commit-waiters.ts'
@@ -24,6 +25,7 @@ import { Observers } from '../observers.ts'
 import type {
   AppendRejection,
   AppendResult,
+  CatchUp,
   CommitOutcome,
   Leader,
   LogHost,
@@ -67,6 +69,14 @@ export class ReplicatedLogDouble implements ReplicatedLog {
   constructor(options: { readonly id?: LogId; readonly follower?: boolean } = {}) {
     this.id = options.id ?? asLogId('double-0')
     if (options.follower !== true) this.lead()
+  }
+
+  get voterSet(): VoterSet {
+    return new VoterSet(this.voters.map((nodeId) => ({ nodeId, directoryId: '' })))
+  }
+
+  get isSoleVoter(): boolean {
+    return this.voters.length === 1
   }
 
   // What the test does to the log.
@@ -326,6 +336,10 @@ export class LogHostDouble implements LogHost {
     return Promise.resolve(undefined)
   }
 
+  describeCatchUps(): Promise<readonly CatchUp[]> {
+    return Promise.resolve([])
+  }
+
   inSync(_id: LogId, replicas: readonly NodeId[]): readonly NodeId[] {
     return replicas
   }
@@ -353,6 +367,14 @@ export class LogHostDouble implements LogHost {
 
   configure(id: LogId, config: LogSpec['config']): void {
     this.configured.set(id, config)
+  }
+
+  isStored(id: LogId): boolean {
+    return this.doubles.has(id)
+  }
+
+  remove(id: LogId): Promise<void> {
+    return this.drop(id)
   }
 
   drop(id: LogId): Promise<void> {

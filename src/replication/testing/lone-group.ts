@@ -2,12 +2,14 @@
 // disk and the time; what the replica asks of its log, its node and its listener is kept as short texts in one order.
 
 import { assert } from '../../base/assert.ts'
-import { asLeaderEpoch, asNodeId, asOffset, type NodeId } from '../../base/brand.ts'
+import { asLeaderEpoch, asNodeId, asOffset, type NodeId, type Offset } from '../../base/brand.ts'
 import { KNOWN_LEVELS } from '../../base/format-level.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { Reader } from '../../protocol/reader.ts'
 import { Writer } from '../../protocol/writer.ts'
 import type { AppendAck, AppendRequest, Message } from '../../raft/messages.ts'
+import type { SegmentRange } from '../../storage/store.ts'
+import { UNTHROTTLED } from '../catch-up-throttle.ts'
 import { DiskReads } from '../disk-reads.ts'
 import { FrameKind } from '../../cluster/frame-kinds.ts'
 import { RaftGroup } from '../group.ts'
@@ -62,6 +64,15 @@ export class LoneGroup {
   readonly knows = new Map<number, number>()
   /** Snapshots that are sent at a time. */
   readonly installs = new Limiter(1)
+  readonly throttle: GroupNode['throttle'] = {
+    acquire: () => ({ maxBytes: 1 << 20, sent: () => {}, release: () => {} }),
+    config: { rate: () => Number.MAX_SAFE_INTEGER, sidesOf: () => UNTHROTTLED },
+    hasProduced: false,
+  }
+  /** What a learner's node answers when it is asked to verify the bucket. */
+  remoteStart = ({ to }: SegmentRange): Promise<Offset | undefined> => Promise.resolve(to)
+  /** As the listener says it. */
+  remoteEnd: Offset | undefined
   #flushes: (() => void)[] = []
 
   constructor(options: LoneGroupOptions = {}) {
@@ -217,6 +228,7 @@ export class LoneGroup {
         tell('snapshot wanted')
         return this.snapshotComes
       },
+      remoteEnd: () => this.remoteEnd,
       onSnapshot: () => tell('snapshot'),
       onCommitted: (commit) => tell(`committed ${show(commit)}`),
       onAcknowledged: () => tell('acknowledged'),
@@ -231,7 +243,12 @@ export class LoneGroup {
         admits: (bytes, priority) => this.admits(bytes, priority),
         flush: () => new Promise<void>((resolve) => this.#flushes.push(resolve)),
         level: this.level,
+        directoryId: 'd1',
       },
+      throttle: this.throttle,
+      remoteStarts: { ask: (_, __, range) => this.remoteStart(range) },
+      established: () => {},
+      raiseLevel: (level) => tell(`raise level to ${level}`),
       knowsLevel: (node, level) => level <= (this.knows.get(node) ?? KNOWN_LEVELS.max),
       clock: { nowMs: () => this.nowMs, monotonicMs: () => this.nowMs },
       random: { float: () => 0.5, below: () => 0, bytes: (count) => new Uint8Array(count) },
@@ -257,7 +274,7 @@ export class LoneGroup {
       unclaim: () => tell('unclaim'),
       termChanged: () => tell(`term changed to ${this.group.vouchedEpoch}`),
       confirm: (_, voters, epoch) => {
-        tell(`confirm ${epoch} with ${voters.join(' ')}`)
+        tell(`confirm ${epoch} with ${voters.nodes.join(' ')}`)
         return this.confirms()
       },
       heal: () => tell('heal'),

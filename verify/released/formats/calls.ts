@@ -81,6 +81,7 @@ const transfers: Conversation = {
     const led = replica({
       ...{ raft: { role: 'leader', term, acceptsAppends: true }, transfer: hear },
       followers: { isCaughtUp: () => true },
+      voters: [...voters, { nodeId: four }],
     })
     const get = (id: LogId): RaftGroup | undefined => (id === 'here' ? led : undefined)
     void new LeaderTransfers({ ...follower(), nodeId: two, calls, get })
@@ -99,6 +100,7 @@ const quorums: Conversation = {
   serve: (calls, hear) => {
     const led = replica({
       ...{ voters: voters.slice(0, 2), followers: { caughtUpMs: () => 400 } },
+      peers: { learners: [] },
       raft: {
         ...{ role: 'leader', term, commit: { offset: LARGE - 1 }, end },
         followers: new Map([[one, { match: end, follows: true }]]),
@@ -157,9 +159,10 @@ const healings: Conversation = {
   },
   serve: (calls, hear) => {
     const followers = new Map([[three, { answered: true, suspect: false, match: end }]])
+    const voterSet = { has: () => true, hasQuorum: () => true }
     const groupOf = (id: LogId): RaftGroup =>
       replica({
-        ...{ id, voters, raft: { role: 'leader', commit: end, followers } },
+        ...{ id, voters, raft: { role: 'leader', commit: end, followers, voters: voterSet } },
         sendSnapshot: (to: NodeId) => hear(['snapshot', id, to]),
         stored: {
           ...{

@@ -30,7 +30,7 @@ import {
 import {
   decodeDescriptor,
   encodeDescriptor,
-  type GroupDescriptor,
+  type RaftConfiguration,
 } from '../../../src/replication/descriptor.ts'
 import {
   decodeProducerSnapshot,
@@ -221,7 +221,7 @@ const voters = [
   { nodeId: two, directoryId: 'q0Xe' },
 ]
 
-const descriptor = format<GroupDescriptor>({
+const descriptor = format<RaftConfiguration>({
   name: 'descriptor of a replica',
   values: [{ voters }, { voters, clusterId: TOPIC }],
   write: encodeDescriptor,

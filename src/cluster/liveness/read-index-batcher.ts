@@ -1,12 +1,13 @@
-// The read rounds that all groups of a node share (law R9): a leader asks whether it still is one. A call joins the next
-// round, that is, one that begins after it; a round asks each node once, and an answer to a round answers all before it.
-// A group has at most one call waiting in a round and one for a later round; the callers of a turn share them.
+// Batches the ReadIndex confirmations of all groups of a node into shared heartbeat rounds (thesis 6.4, law R9). A call joins the next
+// round that begins after it. A round asks each node once, and an answer to a round also answers all earlier rounds. A group has at
+// most one waiter in a round and one queued for a later round, which its callers share.
 
 import { assert } from '../../base/assert.ts'
 import type { LogId, NodeId } from '../../base/brand.ts'
+import type { VoterSet } from '../../base/voter-set.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
 
-export interface ReadRoundsOptions {
+export interface ReadIndexBatcherOptions {
   readonly env: { readonly clock: Clock; readonly timers: Timers }
   readonly self: NodeId
   readonly timeoutMs: number
@@ -20,7 +21,7 @@ interface Waiter {
   readonly group: LogId
   /** Version of the claim that is to be confirmed. */
   readonly claim: number
-  readonly voters: readonly NodeId[]
+  readonly voters: VoterSet
   readonly startedMs: number
   readonly promise: Promise<boolean>
   readonly resolve: (confirmed: boolean) => void
@@ -28,8 +29,8 @@ interface Waiter {
   round: number
 }
 
-export class ReadRounds {
-  readonly #options: ReadRoundsOptions
+export class ReadIndexBatcher {
+  readonly #options: ReadIndexBatcherOptions
   #round = 0
   #beginning: Timer | undefined
   /** In a round; the next of the same group waits `behind` it. */
@@ -37,7 +38,7 @@ export class ReadRounds {
   readonly #next = new Map<LogId, Waiter>()
   readonly #behind = new Map<LogId, Waiter>()
 
-  constructor(options: ReadRoundsOptions) {
+  constructor(options: ReadIndexBatcherOptions) {
     this.#options = options
   }
 
@@ -50,15 +51,15 @@ export class ReadRounds {
     return this.#inRound.size + this.#next.size + this.#behind.size
   }
 
-  confirm(group: LogId, claim: number, voters: readonly NodeId[]): Promise<boolean> {
+  confirm(group: LogId, claim: number, voters: VoterSet): Promise<boolean> {
     const { self, env } = this.#options
-    assert(voters.includes(self), 'a leader is a voter')
-    if (voters.length === 1) return Promise.resolve(true)
+    assert(voters.has(self), 'a leader is a voter')
+    if (voters.nodes.length === 1) return Promise.resolve(true)
     const queue = this.#inRound.has(group) ? this.#behind : this.#next
     const joined = queue.get(group)
     if (joined !== undefined) {
       assert(joined.claim === claim, 'a claim that was replaced has no callers')
-      if (sameVoters(joined.voters, voters)) return joined.promise
+      if (joined.voters.equals(voters)) return joined.promise
       joined.resolve(false)
     }
     const { promise, resolve } = Promise.withResolvers<boolean>()
@@ -71,7 +72,7 @@ export class ReadRounds {
   /** The node has answered, or what it has against this node's claims has changed. */
   advanced(node: NodeId): void {
     for (const waiter of this.#inRound.values()) {
-      if (waiter.voters.includes(node) && this.#isConfirmed(waiter)) this.#end(waiter, true)
+      if (waiter.voters.has(node) && this.#isConfirmed(waiter)) this.#end(waiter, true)
     }
   }
 
@@ -122,7 +123,7 @@ export class ReadRounds {
     for (const waiter of this.#next.values()) {
       waiter.round = this.#round
       this.#inRound.set(waiter.group, waiter)
-      for (const voter of waiter.voters) nodes.add(voter)
+      for (const voter of waiter.voters.nodes) nodes.add(voter)
     }
     this.#next.clear()
     nodes.delete(this.#options.self)
@@ -131,9 +132,7 @@ export class ReadRounds {
 
   #isConfirmed({ voters, round, claim }: Waiter): boolean {
     const { self, supports } = this.#options
-    let supporters = 0
-    for (const voter of voters) if (voter === self || supports(voter, round, claim)) supporters += 1
-    return supporters > voters.length / 2
+    return voters.hasQuorum((voter) => voter === self || supports(voter, round, claim))
   }
 
   #end(waiter: Waiter, confirmed: boolean): void {
@@ -145,8 +144,4 @@ export class ReadRounds {
     this.#next.set(waiter.group, behind)
     this.#beginSoon()
   }
-}
-
-function sameVoters(a: readonly NodeId[], b: readonly NodeId[]): boolean {
-  return a.length === b.length && a.every((voter) => b.includes(voter))
 }

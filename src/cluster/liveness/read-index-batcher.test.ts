@@ -4,7 +4,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId, asNodeId, type NodeId } from '../../base/brand.ts'
 import { ManualTimers } from '../testing/manual-timers.ts'
-import { ReadRounds } from './read-rounds.ts'
+import { ReadIndexBatcher } from './read-index-batcher.ts'
+import { voterSetOf } from './testing/voters.ts'
 
 const A = asLogId('a')
 const B = asLogId('b')
@@ -17,7 +18,7 @@ class Node {
   readonly asked: string[] = []
   /** The last round that each node has answered. */
   readonly answered = new Map<number, number>()
-  readonly rounds = new ReadRounds({
+  readonly rounds = new ReadIndexBatcher({
     env: { clock: this.time, timers: this.time },
     self: asNodeId(1),
     timeoutMs: 1_000,
@@ -25,9 +26,11 @@ class Node {
     supports: (node, round) => (this.answered.get(node) ?? 0) >= round,
   })
 
-  confirm(group = A, voters = ALL): { value: boolean | undefined } {
+  confirm(group = A, voters = ALL, next?: NodeId[]): { value: boolean | undefined } {
     const followed: { value: boolean | undefined } = { value: undefined }
-    void this.rounds.confirm(group, 1, voters).then((value) => (followed.value = value))
+    void this.rounds
+      .confirm(group, 1, voterSetOf(voters, next))
+      .then((value) => (followed.value = value))
     return followed
   }
 
@@ -52,6 +55,17 @@ test('all groups of a turn share a round; it is confirmed by a majority, this no
   assert.equal(node.rounds.waiting, 0)
 })
 
+test('a joint configuration needs a majority of each set', async () => {
+  const node = new Node()
+  const joint = node.confirm(A, ALL, nodes(3, 4, 5))
+  await node.time.pass(0)
+  await node.answers(2, 1)
+  await node.answers(4, 1)
+  assert.deepEqual([node.asked, joint.value], [['1: 3 4 5 2'], undefined])
+  await node.answers(5, 1)
+  assert.equal(joint.value, true)
+})
+
 test('a call that comes after its round began waits for the next one, which begins when that has ended', async () => {
   const node = new Node()
   const first = node.confirm()
@@ -69,7 +83,7 @@ test('calls with the same voters are one; with others the earlier one is not con
   for (const others of [nodes(1, 2, 4), nodes(1, 2, 3, 4), nodes(1, 2)]) {
     const node = new Node()
     const first = node.confirm()
-    const same = node.confirm(A, nodes(3, 1, 2))
+    const same = node.confirm(A, nodes(1, 2, 3))
     const other = node.confirm(A, others)
     await node.time.pass(0)
     assert.deepEqual([first.value, same.value, other.value], [false, false, undefined])

@@ -1,0 +1,198 @@
+// Connects the groups that this node leads with the controller (decision 0047). It hands each leader the step that the metadata names,
+// and reports the configurations that the leaders commit.
+//
+// Two barriers keep a withdrawn step from being carried out later. A leader takes its first step only from metadata that is at least as
+// new as its election, and it reports only after confirming its leadership. So once a report has confirmed a step, no leader begins an
+// earlier one, and the replicas that only an earlier step named may be deleted.
+
+import type { LeaderEpoch, LogId } from '../base/brand.ts'
+import { logIdOf, METADATA_LOG_ID, type MetadataChange } from '../controller/metadata-image.ts'
+import type { MetadataView } from '../controller/metadata-view.ts'
+import type { ConfigurationReport } from '../controller/reassignment/commands.ts'
+import { groupOf } from '../controller/reassignment/groups.ts'
+import { areSameVoters } from '../controller/reassignment/membership.ts'
+import type { Env, Timer } from '../env/env.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import type { RaftGroup } from '../replication/group.ts'
+import type { MultiRaft } from '../replication/multiraft.ts'
+import { throttleConfigOf } from './replication-throttles.ts'
+
+/** Failed calls to the controller are retried, and leaders whose change was not ready look again. */
+const TICK_MS = 100
+const BATCH_MAX = 500
+
+export interface VoterStepsOptions {
+  readonly env: Pick<Env, 'timers' | 'host'>
+  readonly node: MultiRaft
+  readonly controller: MetadataView
+}
+
+export class VoterSteps {
+  readonly #options: VoterStepsOptions
+  readonly #stopListening: () => void
+  /** To be compared with the metadata. */
+  readonly #due = new Set<LogId>()
+  readonly #retries = new Set<LogId>()
+  /** Leaders that have a step. */
+  readonly #moving = new Set<RaftGroup>()
+  /** The epoch in which a leader has passed the metadata barrier. */
+  readonly #caughtUpIn = new WeakMap<RaftGroup, LeaderEpoch>()
+  readonly #reports = new Map<LogId, ConfigurationReport>()
+  #isReconciling = false
+  #isReporting = false
+  #ticking: Timer | undefined
+  #closed = false
+
+  /** Runs until `close`. */
+  constructor(options: VoterStepsOptions) {
+    const { node, controller } = options
+    this.#options = options
+    node.throttle.config = throttleConfigOf(controller, node.nodeId)
+    node.onEstablished = (group) => this.#schedule(group)
+    this.#stopListening = controller.onChange((change) => this.#onChange(change))
+    this.#setMetadataLearners()
+    for (const group of node.groups()) this.#schedule(group)
+  }
+
+  close(): void {
+    this.#closed = true
+    this.#options.node.onEstablished = undefined
+    this.#stopListening()
+    this.#ticking?.cancel()
+  }
+
+  #onChange({ before, image, topicsChanged }: MetadataChange): void {
+    const { node } = this.#options
+    if (before.members !== image.members) this.#later(() => this.#setMetadataLearners())
+    if (before.metadataGroup !== image.metadataGroup) this.#schedule(node.get(METADATA_LOG_ID))
+    for (const topic of topicsChanged) {
+      const earlier = before.topicsById.get(topic.id)?.partitions
+      for (const { index, membership } of topic.partitions) {
+        if (membership === earlier?.[index]?.membership) continue
+        this.#schedule(node.get(logIdOf(topic, index)))
+      }
+    }
+  }
+
+  /** Every member that is no voter of the metadata is its learner for as long as it is a member. */
+  #setMetadataLearners(): void {
+    const { node, controller } = this.#options
+    const members = Array.from(controller.image.members.values(), ({ nodeId, directoryId }) => ({
+      ...{ nodeId, directoryId },
+    }))
+    node.get(METADATA_LOG_ID)?.peers.setStandingLearners(members)
+  }
+
+  /** Callers may be within a step of the group, so the work is done in a later turn. */
+  #schedule(group: RaftGroup | undefined): void {
+    if (group === undefined || !this.#isDue(group)) return
+    this.#due.add(group.id)
+    if (this.#isReconciling) return
+    this.#isReconciling = true
+    this.#later(() => this.#reconcileAll())
+  }
+
+  #isDue(group: RaftGroup): boolean {
+    if (!group.raft.established) return false
+    const recorded = groupOf(this.#options.controller.image, group.id)
+    if (recorded === undefined) return false
+    if (this.#moving.has(group) || recorded.reassignment?.step !== undefined) return true
+    // Without a step, the metadata has lost a finished move, and adopts the group's configuration.
+    return !areSameVoters(recorded.voters, group.voters)
+  }
+
+  async #reconcileAll(): Promise<void> {
+    const { node, controller } = this.#options
+    while (this.#due.size > 0 && !this.#closed) {
+      const leaders = take(this.#due).flatMap((id) => {
+        const group = node.get(id)
+        return group?.raft.established === true ? [{ group, epoch: group.raft.term }] : []
+      })
+      const needsBarrier = leaders.some(({ group, epoch }) => this.#caughtUpIn.get(group) !== epoch)
+      const isFresh = !needsBarrier || (await controller.catchUp()).errorCode === ErrorCode.NONE
+      for (const { group, epoch } of leaders) {
+        if (this.#closed || !group.raft.established || group.raft.term !== epoch) continue
+        if (isFresh) this.#reconcile(group)
+        else this.#retry(group.id)
+      }
+    }
+    this.#isReconciling = false
+  }
+
+  #reconcile(group: RaftGroup): void {
+    const recorded = groupOf(this.#options.controller.image, group.id)
+    const step = recorded?.reassignment?.step
+    this.#caughtUpIn.set(group, group.raft.term)
+    group.peers.setStep(step)
+    if (step === undefined) this.#moving.delete(group)
+    else this.#moving.add(group)
+    this.#tickSoon()
+    const { committed } = group.peers
+    if (recorded === undefined || committed === undefined) return
+    const isDone = step !== undefined && areSameVoters(step.voters, committed.voters)
+    if (!isDone && areSameVoters(recorded.voters, committed.voters)) return
+    const report = { ...committed, logId: group.id, stepId: step?.id ?? null }
+    this.#watch(this.#report(group, report))
+  }
+
+  async #report(group: RaftGroup, report: ConfigurationReport): Promise<void> {
+    if (!(await group.confirm())) return this.#retry(group.id)
+    this.#reports.set(group.id, report)
+    if (this.#isReporting) return
+    this.#isReporting = true
+    this.#later(() => this.#sendReports())
+  }
+
+  async #sendReports(): Promise<void> {
+    while (this.#reports.size > 0 && !this.#closed) {
+      const reports = [...this.#reports.values()].slice(0, BATCH_MAX)
+      for (const { logId } of reports) this.#reports.delete(logId)
+      const results = await this.#options.controller.reportConfigurations(reports)
+      for (const [i, { logId }] of reports.entries()) {
+        if (results[i]?.errorCode !== ErrorCode.NONE) this.#retry(logId)
+      }
+    }
+    this.#isReporting = false
+  }
+
+  #retry(id: LogId): void {
+    this.#retries.add(id)
+    this.#tickSoon()
+  }
+
+  #tickSoon(): void {
+    if (this.#closed || this.#moving.size + this.#retries.size === 0) return
+    const { env, node } = this.#options
+    this.#ticking ??= env.timers.after(TICK_MS, () => {
+      this.#ticking = undefined
+      for (const id of take(this.#retries)) this.#schedule(node.get(id))
+      for (const group of this.#moving) {
+        if (group.raft.role !== 'leader' || node.get(group.id) !== group) this.#moving.delete(group)
+        else group.peers.changeIfReady()
+      }
+      this.#tickSoon()
+    })
+  }
+
+  #later(work: () => void | Promise<void>): void {
+    this.#options.env.timers.soon(() => {
+      if (!this.#closed) this.#watch(Promise.resolve(work()))
+    })
+  }
+
+  #watch(work: Promise<void>): void {
+    work.catch((error: unknown) => {
+      if (!this.#closed) this.#options.env.host.fatal('a change of voters failed', error)
+    })
+  }
+}
+
+/** Removes a batch from the set. */
+function take(ids: Set<LogId>): LogId[] {
+  const taken: LogId[] = []
+  for (const id of ids) {
+    ids.delete(id)
+    if (taken.push(id) === BATCH_MAX) break
+  }
+  return taken
+}
