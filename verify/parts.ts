@@ -37,6 +37,18 @@ export const PARTS: readonly Part[] = [
     sample: [],
   },
   {
+    name: 'schemas',
+    what: "the schema formats against Apache Avro's checker and protoc; their parsers and decoders fuzzed",
+    full: [
+      ['node', 'test/compat/schemas/run.ts'],
+      ['node', 'verify/schemas/fuzz.ts'],
+    ],
+    sample: [
+      ['node', 'test/compat/schemas/run.ts', '--pairs', '2000'],
+      ['node', 'verify/schemas/fuzz.ts', '--seeds', '200'],
+    ],
+  },
+  {
     name: 'simulation',
     what: 'whole clusters under simulated faults, also beside the released builds; the planted bugs',
     full: [

@@ -2,6 +2,7 @@
 
 import type { WorkerHandler } from '../env/workers.ts'
 import type { SchemaFormat } from './format.ts'
+import type { RecordInput } from './records/batches.ts'
 import type {
   CompatibilityCheck,
   SchemaParseOptions,
@@ -19,6 +20,17 @@ export type SchemaJob =
       readonly format: string
       readonly fileName: string
     }
+  | {
+      readonly job: 'decode'
+      readonly schema: SchemaSource
+      readonly payloads: readonly Uint8Array[]
+    }
+  | {
+      readonly job: 'encode'
+      readonly schema: SchemaSource
+      readonly inputs: readonly RecordInput[]
+      readonly message: string | undefined
+    }
 
 export const workerModuleUrl: string = import.meta.url
 
@@ -26,6 +38,7 @@ export async function loadWorkerHandler(): Promise<
   WorkerHandler<SchemaJob, SchemaResult<unknown>>
 > {
   const operations = await import('./operations.ts')
+  const records = new (await import('./records/batches.ts')).RecordBatches()
   const formats = new Map<SchemaType, SchemaFormat<unknown>>()
   const formatOf = async ({ type }: SchemaSource): Promise<SchemaFormat<unknown>> => {
     const format = formats.get(type) ?? (await operations.loadSchemaFormat(type))
@@ -42,6 +55,10 @@ export async function loadWorkerHandler(): Promise<
         )
       case 'check':
         return operations.incompatibilities(await formatOf(request.check.schema), request.check)
+      case 'decode':
+        return records.decode(request.schema, request.payloads)
+      case 'encode':
+        return records.encode(request.schema, request.inputs, request.message)
       case 'render':
         return operations.renderSchema(
           await formatOf(request.schema),

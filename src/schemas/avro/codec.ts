@@ -1,0 +1,34 @@
+// Avro records.
+
+import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire'
+import type { RecordCodec } from '../records/codec.ts'
+import type { SchemaSource } from '../schema.ts'
+import { decodeAvro } from './decode.ts'
+import { encodeAvro } from './encode.ts'
+import { avroJsonKinds, BareBranches } from './json-kinds.ts'
+import { parseAvro } from './parse.ts'
+
+export function avroCodec(source: SchemaSource): RecordCodec {
+  const { root } = parseAvro(source, { lenient: true })
+  const bare = new BareBranches()
+  const alternatives = root.kind === 'union' ? root.branches : [root]
+  const fields = Map.groupBy(
+    alternatives.flatMap((type) => (type.kind === 'record' ? type.fields : [])),
+    ({ name }) => name,
+  )
+  // Confluent's serializers write a value of the schema "bytes" as it is, without its length.
+  const isRaw = root.kind === 'bytes'
+  return {
+    decode(payload) {
+      const bytes = isRaw
+        ? new BinaryWriter().sint32(payload.length).raw(payload).finish()
+        : payload
+      return { json: decodeAvro(root, bytes, bare) }
+    },
+    encode(value) {
+      const bytes = encodeAvro(root, value, bare)
+      return isRaw ? bytes.subarray(bytes.length - new BinaryReader(bytes).sint32()) : bytes
+    },
+    fieldKinds: (name) => fields.get(name)?.flatMap(({ type }) => avroJsonKinds(type)),
+  }
+}

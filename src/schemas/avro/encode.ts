@@ -1,0 +1,214 @@
+// Encodes JSON in Avro's binary encoding. It accepts what `decode.ts` prints, and also unions that are always wrapped or never wrapped.
+
+import { BinaryWriter } from '@bufbuild/protobuf/wire'
+import { quoteExcerpt, StepBudget } from '../errors.ts'
+import {
+  exactInteger,
+  type ExactJson,
+  ExactNumber,
+  ExactObject,
+  printExactJson,
+} from '../exact-json.ts'
+import { jsonKindOf, InvalidRecordError } from '../records/codec.ts'
+import { avroJsonKinds, type BareBranches } from './json-kinds.ts'
+import { bytesLogicalType, integerLogicalType } from './logical-types.ts'
+import {
+  type AvroRecord,
+  type AvroType,
+  avroTypeName,
+  type AvroUnion,
+  isAvroNamed,
+} from './types.ts'
+
+/** Avro encodes numbers as Protobuf does sint64, float and double. */
+type Write = (writer: BinaryWriter) => void
+
+interface Place {
+  readonly path: string
+  /** A default is written in terms of the underlying type, and its unions are never wrapped. */
+  readonly isDefault: boolean
+}
+
+export function encodeAvro(type: AvroType, value: ExactJson, bare: BareBranches): Uint8Array {
+  const writer = new BinaryWriter()
+  new AvroEncoder(bare).plan(type, value, { path: '', isDefault: false })(writer)
+  return writer.finish()
+}
+
+/** Checks a value before anything is written, so that a union can try one branch after another. */
+class AvroEncoder {
+  readonly #bare: BareBranches
+  readonly #budget = new StepBudget()
+
+  constructor(bare: BareBranches) {
+    this.#bare = bare
+  }
+
+  plan(type: AvroType, value: ExactJson, place: Place): Write {
+    const write = this.#budget.descend(() => this.#tryPlan(type, value, place))
+    if (write !== undefined) return write
+    const found =
+      typeof value === 'string' ? quoteExcerpt(value) : printExactJson(value).slice(0, 100)
+    throw new InvalidRecordError(`expected ${expectation(type)}, found ${found}`, place.path)
+  }
+
+  #tryPlan(type: AvroType, value: ExactJson, place: Place): Write | undefined {
+    const at = (step: string): Place => ({ ...place, path: place.path + step })
+    switch (type.kind) {
+      case 'union':
+        return this.#union(type, value, place)
+      case 'record':
+        return value instanceof ExactObject ? this.#record(type, value, place) : undefined
+      case 'array':
+        if (!Array.isArray(value)) return undefined
+        return block(value.map((item, i) => this.plan(type.element, item, at(`[${i}]`))))
+      case 'map':
+        if (!(value instanceof ExactObject)) return undefined
+        return block(
+          [...value].map(([key, item]) =>
+            sequence([sized(Buffer.from(key)), this.plan(type.element, item, at(`.${key}`))]),
+          ),
+        )
+      default:
+        return scalar(type, value, place.isDefault)
+    }
+  }
+
+  #record(type: AvroRecord, value: ExactObject, place: Place): Write {
+    const names = new Set(type.fields.map(({ name }) => name))
+    this.#budget.spend(names.size)
+    const unknown = place.isDefault ? undefined : [...value.keys()].find((key) => !names.has(key))
+    if (unknown !== undefined)
+      throw new InvalidRecordError(`${type.name} has no field ${quoteExcerpt(unknown)}`, place.path)
+    return sequence(
+      type.fields.map((field) => {
+        const path = `${place.path}.${field.name}`
+        const given = value.get(field.name)
+        if (given !== undefined) return this.plan(field.type, given, { ...place, path })
+        if (field.default === undefined && !avroJsonKinds(field.type).includes('null')) {
+          throw new InvalidRecordError('the field is missing and has no default', path)
+        }
+        return this.plan(field.type, field.default ?? null, { path, isDefault: true })
+      }),
+    )
+  }
+
+  #union(union: AvroUnion, value: ExactJson, place: Place): Write | undefined {
+    this.#budget.spend(union.branches.length)
+    let refusal: InvalidRecordError | undefined
+    for (const [branch, inner] of this.#readings(union, value, place.isDefault)) {
+      try {
+        return sequence([
+          (writer) => writer.sint32(union.branches.indexOf(branch)),
+          this.plan(branch, inner, place),
+        ])
+      } catch (error) {
+        if (!(error instanceof InvalidRecordError)) throw error
+        // Each refusal costs a stack trace.
+        this.#budget.spend(10)
+        if (inner !== value || avroJsonKinds(branch).includes(jsonKindOf(value))) refusal ??= error
+      }
+    }
+    if (refusal !== undefined) throw refusal
+    return undefined
+  }
+
+  /** The branches that a value may be meant for, the most likely first. */
+  #readings(
+    union: AvroUnion,
+    value: ExactJson,
+    isDefault: boolean,
+  ): (readonly [AvroType, ExactJson])[] {
+    const unwrapped = union.branches.map((branch) => [branch, value] as const)
+    if (isDefault) return unwrapped
+    const kind = jsonKindOf(value)
+    const bare = this.#bare.of(union, kind)
+    const wrapped = (value instanceof ExactObject && value.size === 1 ? [...value] : []).flatMap(
+      ([key, inner]) =>
+        union.branches
+          .filter((branch) => avroTypeName(branch) === key)
+          .map((branch) => [branch, inner] as const),
+    )
+    const fits = ([branch]: readonly [AvroType, ExactJson]): number =>
+      Number(avroJsonKinds(branch).includes(kind))
+    const others = unwrapped.filter(([branch]) => branch !== bare).sort((a, b) => fits(b) - fits(a))
+    return [...unwrapped.filter(([branch]) => branch === bare), ...wrapped, ...others]
+  }
+}
+
+function scalar(type: AvroType, value: ExactJson, isDefault: boolean): Write | undefined {
+  const text = typeof value === 'string' ? value : undefined
+  switch (type.kind) {
+    case 'boolean':
+      return typeof value === 'boolean' ? (writer) => writer.bool(value) : undefined
+    case 'int':
+    case 'long': {
+      const bits = type.kind === 'int' ? 32 : 64
+      // Many programs write 64-bit integers as strings.
+      const number =
+        text === undefined
+          ? value
+          : new ExactNumber(String(integerLogicalType(type)?.parse(text) ?? text))
+      const integer = exactInteger(number, bits)
+      return integer === undefined ? undefined : (writer) => writer.sint64(integer)
+    }
+    case 'float':
+    case 'double': {
+      const { kind } = type
+      const number = value instanceof ExactNumber ? Number(value.text) : Number(text)
+      const fits =
+        value instanceof ExactNumber
+          ? Number.isFinite(kind === 'float' ? Math.fround(number) : number)
+          : /^(NaN|-?Infinity)$/.test(text ?? '')
+      if (!fits && !(isDefault && Number.isFinite(number))) return undefined
+      return (writer) => writer[kind](kind === 'float' ? Math.fround(number) : number)
+    }
+    case 'string':
+      return text === undefined ? undefined : sized(Buffer.from(text))
+    case 'enum': {
+      const index = text === undefined ? -1 : type.symbols.indexOf(text)
+      return index < 0 ? undefined : (writer) => writer.sint32(index)
+    }
+    case 'bytes':
+    case 'fixed': {
+      const logical = isDefault ? undefined : bytesLogicalType(type)
+      const latin1 =
+        text === undefined || /[^\0-\xff]/.test(text) ? undefined : Buffer.from(text, 'latin1')
+      const raw =
+        logical === undefined
+          ? latin1
+          : logical.parse(value instanceof ExactNumber ? value.text : (text ?? ''))
+      if (raw === undefined || type.kind !== 'fixed') return raw && sized(raw)
+      return raw.length === type.size ? (writer) => writer.raw(raw) : undefined
+    }
+    default:
+      return value === null ? () => {} : undefined
+  }
+}
+
+function expectation(type: AvroType): string {
+  const logical = integerLogicalType(type) ?? bytesLogicalType(type)
+  if (logical !== undefined) return logical.expected
+  if (type.kind === 'union') return type.branches.map(avroTypeName).join(' or ')
+  if (type.kind === 'enum') return `one of ${type.symbols.slice(0, 20).join(', ')}`
+  if (type.kind === 'fixed') return `a string of ${type.size} characters up to U+00FF`
+  if (type.kind === 'bytes') return 'a string of characters up to U+00FF'
+  return isAvroNamed(type) ? `an object (${type.fullName})` : type.kind
+}
+
+function sized(bytes: Uint8Array): Write {
+  return (writer) => writer.sint32(bytes.length).raw(bytes)
+}
+
+function sequence(writes: readonly Write[]): Write {
+  return (writer) => {
+    for (const write of writes) write(writer)
+  }
+}
+
+function block(items: readonly Write[]): Write {
+  return (writer) => {
+    if (items.length > 0) sequence(items)(writer.sint32(items.length))
+    writer.sint32(0)
+  }
+}

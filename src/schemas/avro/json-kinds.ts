@@ -1,0 +1,58 @@
+// How Avro values appear in JSON. A union's value stands bare where its kind of JSON value identifies the branch, and is otherwise
+// wrapped as in Avro's JSON encoding: `{"long": 1}`.
+
+import type { JsonKind } from '../records/codec.ts'
+import { bytesLogicalType, integerLogicalType } from './logical-types.ts'
+import type { AvroType, AvroUnion } from './types.ts'
+
+/** The kinds of JSON value that the type accepts, beginning with the kind that it is printed as. */
+export function avroJsonKinds(type: AvroType): JsonKind[] {
+  switch (type.kind) {
+    case 'null':
+    case 'boolean':
+    case 'array':
+      return [type.kind]
+    case 'int':
+    case 'long':
+      return integerLogicalType(type) === undefined ? ['number'] : ['string', 'number']
+    case 'float':
+    case 'double':
+      return ['number']
+    case 'bytes':
+    case 'fixed':
+      return type.properties.get('logicalType') === 'decimal' && bytesLogicalType(type)
+        ? ['string', 'number']
+        : ['string']
+    case 'string':
+    case 'enum':
+      return ['string']
+    case 'record':
+    case 'map':
+      return ['object']
+    case 'union':
+      return type.branches.flatMap(avroJsonKinds)
+  }
+}
+
+/** For each kind of JSON value, the only branch that is printed bare as that kind. */
+export class BareBranches {
+  readonly #byUnion = new Map<AvroUnion, ReadonlyMap<JsonKind | undefined, AvroType>>()
+
+  of(union: AvroUnion, kind: JsonKind): AvroType | undefined {
+    let bare = this.#byUnion.get(union)
+    if (bare === undefined) {
+      const groups = [...Map.groupBy(union.branches, (branch) => avroJsonKinds(branch)[0])]
+      // A bare object could be mistaken for a wrapped value.
+      const hasWrapped = groups.some(([, branches]) => branches.length > 1)
+      bare = new Map(
+        groups.flatMap(([each, [only, second]]) =>
+          only === undefined || second !== undefined || (each === 'object' && hasWrapped)
+            ? []
+            : [[each, only] as const],
+        ),
+      )
+      this.#byUnion.set(union, bare)
+    }
+    return bare.get(kind)
+  }
+}

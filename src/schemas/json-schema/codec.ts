@@ -1,0 +1,99 @@
+// JSON Schema records. The payload is JSON text, so the schema matters only for encoding, where Ajv compiles it and validates the record.
+
+import type { AnySchema, ValidateFunction } from 'ajv'
+import { InvalidSchemaError } from '../errors.ts'
+import { type ExactJson, ExactObject, printExactJson } from '../exact-json.ts'
+import {
+  type JsonKind,
+  jsonKindOf,
+  parseRecordJson,
+  type RecordCodec,
+  InvalidRecordError,
+} from '../records/codec.ts'
+import type { SchemaSource } from '../schema.ts'
+import { createAjv, draftOf } from './drafts.ts'
+import { listAt, mapAt, pointerKeys } from './keywords.ts'
+import { type JsonSchemaGraph, loadJsonSchema } from './load.ts'
+
+const KINDS: readonly JsonKind[] = ['null', 'boolean', 'number', 'string', 'array', 'object']
+
+export function jsonSchemaCodec(source: SchemaSource): RecordCodec {
+  const graph = loadJsonSchema(source, true)
+  const objects = alternativesOf(graph, [graph.root])
+  let validate: ValidateFunction | undefined
+  return {
+    decode: (payload) => ({
+      json: printExactJson(parseRecordJson(Buffer.from(payload).toString())),
+    }),
+    encode(value) {
+      validate ??= compile(source, graph.root)
+      const text = printExactJson(value)
+      if (passes(validate, text)) return Buffer.from(text)
+      const error = validate.errors?.at(-1)
+      const extra: unknown =
+        error?.params['additionalProperty'] ?? error?.params['unevaluatedProperty']
+      const path = [
+        ...pointerKeys(error?.instancePath ?? ''),
+        ...(typeof extra === 'string' ? [extra] : []),
+      ]
+      throw new InvalidRecordError(error?.message ?? 'does not match the schema', path.join('.'))
+    },
+    fieldKinds(name) {
+      const declared = objects.map((schema) => mapAt(schema, 'properties').get(name) ?? true)
+      const kinds = alternativesOf(graph, declared).flatMap((schema) => {
+        const types = [schema.get('type')]
+          .flat()
+          .map((type) => (type === 'integer' ? 'number' : type))
+        return [
+          ...KINDS.filter((kind) => types.includes(kind)),
+          ...listAt(schema, 'enum').map(jsonKindOf),
+        ]
+      })
+      return kinds.length === 0 ? undefined : kinds
+    },
+  }
+}
+
+/** The schemas, and all that they lead to without descending into the value. */
+function alternativesOf({ refs }: JsonSchemaGraph, schemas: readonly ExactJson[]): ExactObject[] {
+  const all = new Set(schemas)
+  for (const schema of all) {
+    if (!(schema instanceof ExactObject)) continue
+    const members = ['allOf', 'anyOf', 'oneOf'].flatMap((keyword) => listAt(schema, keyword))
+    for (const next of [...(refs.get(schema)?.targets ?? []), ...members]) all.add(next)
+  }
+  return [...all].filter((schema) => schema instanceof ExactObject)
+}
+
+function compile({ text, references }: SchemaSource, root: ExactJson): ValidateFunction {
+  // `$async` would make Ajv's verdict a promise.
+  const plain = (json: string): AnySchema =>
+    JSON.parse(json, (key, value: unknown) =>
+      key === '$async' && value === true ? undefined : value,
+    ) as AnySchema
+  const id = root instanceof ExactObject ? (root.get('$id') ?? root.get('id')) : undefined
+  const ajv = createAjv(draftOf(root))
+  try {
+    for (const reference of references) {
+      const uri =
+        typeof id === 'string' ? ajv.opts.uriResolver.resolve(id, reference.name) : reference.name
+      ajv.addSchema(plain(reference.text), uri)
+    }
+    return ajv.compile(plain(text))
+  } catch (error) {
+    if (!(error instanceof Error)) throw error
+    throw new InvalidSchemaError(
+      `records cannot be validated against this schema: ${error.message}`,
+    )
+  }
+}
+
+function passes(validate: ValidateFunction, text: string): boolean {
+  try {
+    return validate(JSON.parse(text))
+  } catch (error) {
+    // A schema that refers to itself in place overflows the stack, and Ajv's comparison of objects calls a member named valueOf.
+    if (!(error instanceof RangeError || error instanceof TypeError)) throw error
+    throw new InvalidRecordError(`the record cannot be validated: ${error.message}`)
+  }
+}

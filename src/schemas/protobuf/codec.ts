@@ -1,0 +1,148 @@
+// Protobuf records, in Protobuf's canonical JSON mapping with the schema's own field names. A payload begins with the path of indexes
+// that leads to its message: a count and then the indexes, all zigzag varints. A count of 0 stands for the first message.
+
+import {
+  type DescField,
+  type DescMessage,
+  fromBinary,
+  fromJson,
+  type JsonValue,
+  ScalarType,
+  toBinary,
+  toJsonString,
+} from '@bufbuild/protobuf'
+import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire'
+import { InvalidSchemaError, quoteExcerpt } from '../errors.ts'
+import { type ExactJson, ExactNumber, ExactObject } from '../exact-json.ts'
+import {
+  type JsonKind,
+  RECORD_DEPTH_MAX,
+  type RecordCodec,
+  InvalidRecordError,
+} from '../records/codec.ts'
+import type { SchemaSource } from '../schema.ts'
+import { packageScopeName } from './file.ts'
+import { loadProtobuf, type ProtoSchema } from './load.ts'
+
+export function protobufCodec(source: SchemaSource): RecordCodec {
+  const schema = loadProtobuf(source, { lenient: true })
+  const { registry } = schema
+  return {
+    decode: (payload) =>
+      refusedByLibrary(() => {
+        const reader = new BinaryReader(payload)
+        const count = reader.sint32()
+        if (count < 0 || count > RECORD_DEPTH_MAX)
+          throw new InvalidRecordError('invalid message indexes')
+        const indexes = count === 0 ? [0] : Array.from({ length: count }, () => reader.sint32())
+        const type = messageAt(schema, indexes)
+        if (type === undefined)
+          throw new InvalidRecordError(`the schema has no message at index ${indexes.join('.')}`)
+        const message = fromBinary(type, payload.subarray(reader.pos), {
+          recursionLimit: RECORD_DEPTH_MAX,
+        })
+        const json = toJsonString(type, message, {
+          registry,
+          useProtoFieldName: true,
+          alwaysEmitImplicit: true,
+        })
+        return { json, message: type.typeName }
+      }),
+    encode(value, name) {
+      const type = messageNamed(schema, name)
+      const indexes = indexesOf(type)
+      const writer = new BinaryWriter()
+      for (const number of indexes.join() === '0' ? [0] : [indexes.length, ...indexes])
+        writer.sint32(number)
+      const bytes = refusedByLibrary(() =>
+        toBinary(type, fromJson(type, forLibrary(value), { registry })),
+      )
+      return writer.raw(bytes).finish()
+    },
+    fieldKinds(column, name) {
+      const field = messageNamed(schema, name).fields.find(
+        (each) => each.name === column || each.jsonName === column,
+      )
+      return field && kindsOf(field)
+    },
+  }
+}
+
+function messageAt(
+  { file, registry }: ProtoSchema,
+  indexes: readonly number[],
+): DescMessage | undefined {
+  let name = packageScopeName(file.proto)
+  let siblings = file.proto.messageType
+  for (const index of indexes) {
+    // Some serializers do not count map entries, and no record is one.
+    const counted = siblings[index]?.options?.mapEntry
+      ? siblings.filter(({ options }) => !options?.mapEntry)
+      : siblings
+    const message = counted[index]
+    if (message === undefined) return undefined
+    name += `.${message.name}`
+    siblings = message.nestedType
+  }
+  return registry.getMessage(name.slice(1))
+}
+
+function indexesOf(type: DescMessage): number[] {
+  const { parent, file, proto } = type
+  if (parent === undefined) return [file.proto.messageType.indexOf(proto)]
+  return [...indexesOf(parent), parent.proto.nestedType.indexOf(proto)]
+}
+
+/** `name` may leave out the package. */
+function messageNamed(schema: ProtoSchema, name: string | undefined): DescMessage {
+  const { file, registry } = schema
+  const candidates =
+    name === undefined
+      ? [messageAt(schema, [0])]
+      : [name, `${file.proto.package}.${name}`].map((each) => registry.getMessage(each))
+  const type = candidates.find((each) => each?.file.proto === file.proto)
+  if (type !== undefined) return type
+  const known = file.proto.messageType.map((message) => message.name).join(', ')
+  throw new InvalidSchemaError(
+    name === undefined
+      ? 'the schema has no message'
+      : `the schema has no message ${quoteExcerpt(name)}; it has ${known}`,
+  )
+}
+
+/** An empty CSV cell is null, which leaves a field unset. */
+function kindsOf(field: DescField): JsonKind[] {
+  if (field.fieldKind === 'list') return ['null', 'array']
+  if (field.fieldKind === 'map') return ['null', 'object']
+  if (field.fieldKind === 'enum') return ['null', 'number', 'string']
+  if (field.fieldKind === 'message') {
+    const [wrapped] =
+      field.message.file.name === 'google/protobuf/wrappers' ? field.message.fields : []
+    return wrapped === undefined ? ['null', 'object', 'array', 'string'] : kindsOf(wrapped)
+  }
+  if (field.scalar === ScalarType.BOOL) return ['null', 'boolean']
+  return [
+    'null',
+    field.scalar === ScalarType.STRING || field.scalar === ScalarType.BYTES ? 'string' : 'number',
+  ]
+}
+
+/** An integer that a double cannot hold becomes a string, which every numeric field accepts. */
+function forLibrary(value: ExactJson): JsonValue {
+  if (Array.isArray(value)) return value.map(forLibrary)
+  if (value instanceof ExactObject)
+    return Object.fromEntries([...value].map(([key, member]) => [key, forLibrary(member)]))
+  if (!(value instanceof ExactNumber)) return value
+  const number = Number(value.text)
+  return /^-?\d+$/.test(value.text) && !Number.isSafeInteger(number) ? value.text : number
+}
+
+/** The library reports bad input with plain Errors, which name the field. */
+function refusedByLibrary<T>(work: () => T): T {
+  try {
+    return work()
+  } catch (error) {
+    if (!(error instanceof Error)) throw error
+    throw new InvalidRecordError(error.message)
+  }
+}

@@ -1,0 +1,86 @@
+// The worker thread's side of `codecs.ts`: keeps the codecs of recent schemas, and runs batches of records through them.
+
+import { TooComplexError } from '../errors.ts'
+import type { SchemaSource } from '../schema.ts'
+import {
+  type DecodedRecord,
+  objectOfCells,
+  parseRecordJson,
+  type RecordCodec,
+  InvalidRecordError,
+} from './codec.ts'
+
+export type RecordResult<T> =
+  | { readonly ok: true; readonly value: T }
+  | { readonly ok: false; readonly error: string }
+
+/** JSON text, or the cells of a CSV row by column name. */
+export type RecordInput = string | ReadonlyMap<string, string>
+
+const CACHED_CODECS_MAX = 32
+const CACHED_CHARACTERS_MAX = 2 * 1024 * 1024
+
+export class RecordBatches {
+  readonly #codecs = new Map<string, RecordCodec>()
+  #characters = 0
+
+  async decode(
+    schema: SchemaSource,
+    payloads: readonly Uint8Array[],
+  ): Promise<RecordResult<DecodedRecord>[]> {
+    const codec = await this.#codec(schema)
+    return payloads.map((payload) => attempt(() => codec.decode(payload)))
+  }
+
+  async encode(
+    schema: SchemaSource,
+    inputs: readonly RecordInput[],
+    message: string | undefined,
+  ): Promise<RecordResult<Uint8Array>[]> {
+    const codec = await this.#codec(schema)
+    const valueOf = (input: RecordInput) =>
+      typeof input === 'string'
+        ? parseRecordJson(input)
+        : objectOfCells(input, (name) => codec.fieldKinds(name, message))
+    // The copy keeps a pooled buffer from being cloned whole.
+    return inputs.map((input) =>
+      attempt(() => new Uint8Array(codec.encode(valueOf(input), message))),
+    )
+  }
+
+  async #codec(schema: SchemaSource): Promise<RecordCodec> {
+    const key = JSON.stringify(schema)
+    const cached = this.#codecs.get(key)
+    if (cached !== undefined) return cached
+    if (this.#codecs.size >= CACHED_CODECS_MAX || this.#characters > CACHED_CHARACTERS_MAX) {
+      this.#codecs.clear()
+      this.#characters = 0
+    }
+    const codec = await loadCodec(schema)
+    this.#codecs.set(key, codec)
+    this.#characters += key.length
+    return codec
+  }
+}
+
+async function loadCodec(schema: SchemaSource): Promise<RecordCodec> {
+  switch (schema.type) {
+    case 'AVRO':
+      return (await import('../avro/codec.ts')).avroCodec(schema)
+    case 'PROTOBUF':
+      return (await import('../protobuf/codec.ts')).protobufCodec(schema)
+    case 'JSON':
+      return (await import('../json-schema/codec.ts')).jsonSchemaCodec(schema)
+  }
+}
+
+function attempt<T>(work: () => T): RecordResult<T> {
+  try {
+    return { ok: true, value: work() }
+  } catch (error) {
+    if (error instanceof TooComplexError)
+      return { ok: false, error: `the record is too complex: ${error.message}` }
+    if (error instanceof InvalidRecordError) return { ok: false, error: error.message }
+    throw error
+  }
+}

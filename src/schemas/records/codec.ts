@@ -1,0 +1,79 @@
+// What each format's record codec implements, and what the codecs share.
+
+import {
+  type ExactJson,
+  ExactNumber,
+  ExactObject,
+  isJsonNumberText,
+  parseExactJson,
+} from '../exact-json.ts'
+import { InvalidSchemaError } from '../errors.ts'
+
+export interface DecodedRecord {
+  /** On one line. Read it with a parser that keeps large integers, such as `parseExactJson`. */
+  readonly json: string
+  /** For Protobuf, the full name of the record's message. */
+  readonly message?: string
+}
+
+/** The methods throw InvalidRecordError. A payload is what follows the schema id (`framedPayload`). */
+export interface RecordCodec {
+  decode(payload: Uint8Array): DecodedRecord
+  encode(value: ExactJson, message: string | undefined): Uint8Array
+  /** The kinds of value that a top-level field takes. Undefined if the schema does not have the field. */
+  fieldKinds(name: string, message: string | undefined): readonly JsonKind[] | undefined
+}
+
+/** A record that does not match its schema. */
+export class InvalidRecordError extends Error {
+  constructor(reason: string, path = '') {
+    super(path === '' ? reason : `field ${path.replace(/^\./, '')}: ${reason}`)
+  }
+}
+
+/** Protobuf's runtimes have the same limit. */
+export const RECORD_DEPTH_MAX = 100
+
+export type JsonKind = 'null' | 'boolean' | 'number' | 'string' | 'array' | 'object'
+
+export function jsonKindOf(value: ExactJson): JsonKind {
+  if (value instanceof ExactNumber) return 'number'
+  if (value instanceof ExactObject) return 'object'
+  if (Array.isArray(value)) return 'array'
+  return value === null ? 'null' : typeof value === 'string' ? 'string' : 'boolean'
+}
+
+export function parseRecordJson(text: string, path = ''): ExactJson {
+  try {
+    return parseExactJson(text)
+  } catch (error) {
+    if (!(error instanceof InvalidSchemaError)) throw error
+    throw new InvalidRecordError(`invalid JSON: ${error.message}`, path)
+  }
+}
+
+/** A CSV row as the object that it stands for. Text that fits none of a field's kinds stays a string, for the codec to refuse. */
+export function objectOfCells(
+  cells: ReadonlyMap<string, string>,
+  kindsOf: (name: string) => readonly JsonKind[] | undefined,
+): ExactObject {
+  const object = new ExactObject()
+  for (const [name, text] of cells) {
+    const kinds = kindsOf(name) ?? ['string']
+    const trimmed = text.trim()
+    const opens = (kind: JsonKind, bracket: string): boolean =>
+      kinds.includes(kind) && trimmed.startsWith(bracket)
+    if (text === '') {
+      // Otherwise the field is left out and takes its default.
+      if (kinds.includes('null')) object.set(name, null)
+      else if (kinds.includes('string') && !kinds.includes('number')) object.set(name, '')
+    } else if (kinds.includes('number') && isJsonNumberText(trimmed))
+      object.set(name, new ExactNumber(trimmed))
+    else if (kinds.includes('boolean') && /^(true|false)$/i.test(trimmed))
+      object.set(name, /^t/i.test(trimmed))
+    else if (opens('object', '{') || opens('array', '['))
+      object.set(name, parseRecordJson(text, name))
+    else object.set(name, text)
+  }
+  return object
+}

@@ -1,0 +1,239 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import avsc from 'avsc'
+import protobufjs from 'protobufjs'
+import { parseIsoTimestamp, printIsoTimestamp } from '../avro/time-text.ts'
+import type { SchemaSource, SchemaType } from '../schema.ts'
+import { SchemaFuzzer } from '../testing/fuzz.ts'
+import { inlineSchemaEnv, valueOf } from '../testing/inline.ts'
+import type { RecordInput } from './batches.ts'
+import { recordCodecs } from './codecs.ts'
+import { framedPayload, frameWithSchemaId, readSchemaId } from './framing.ts'
+
+const codecs = recordCodecs(inlineSchemaEnv())
+const source = (type: SchemaType, schema: unknown): SchemaSource => ({
+  type,
+  text: typeof schema === 'string' ? schema : JSON.stringify(schema),
+  references: [],
+})
+const recordOf = (...fields: [string, unknown][]) => ({
+  type: 'record',
+  name: 'R',
+  fields: fields.map(([name, type]) => ({ name, type })),
+})
+const cells = (row: Record<string, string>) => new Map(Object.entries(row))
+
+/** The JSON, or the error. */
+async function decode(schema: SchemaSource, payload: Uint8Array): Promise<string | undefined> {
+  const [result] = valueOf(await codecs.decode(schema, [payload]))
+  return result?.ok ? result.value.json : result?.error
+}
+
+async function encode(schema: SchemaSource, input: RecordInput, message?: string): Promise<Buffer> {
+  const [result] = valueOf(await codecs.encode(schema, [input], message))
+  if (!result?.ok) throw new Error(result?.error)
+  return Buffer.from(result.value)
+}
+
+const roundTrip = async (schema: SchemaSource, input: RecordInput) =>
+  decode(schema, await encode(schema, input))
+
+describe('framing', () => {
+  it('reads an id before the payload, and a GUID with message indexes in a header', () => {
+    const framed = frameWithSchemaId(258, Uint8Array.of(9))
+    assert.deepEqual([...framed], [0, 0, 0, 1, 2, 9])
+    assert.deepEqual([readSchemaId(framed), [...framedPayload(framed)]], [{ id: 258 }, [9]])
+    const header = Buffer.from(`01${'00112233445566778899aabbccddeeff'}0202`, 'hex')
+    assert.deepEqual(readSchemaId(framed, header), { guid: '00112233-4455-6677-8899-aabbccddeeff' })
+    assert.deepEqual([...framedPayload(Uint8Array.of(9), header)], [2, 2, 9])
+    for (const text of ['', '\0\0\0\0', '{"a":1}'])
+      assert.equal(readSchemaId(Buffer.from(text)), undefined)
+  })
+})
+
+describe('Avro records', () => {
+  it('reads and writes the bytes that avsc does', async () => {
+    const schema = recordOf(
+      ['a', ['null', 'string']],
+      ['b', { type: 'array', items: { type: 'map', values: 'long' } }],
+      ['c', { type: 'enum', name: 'E', symbols: ['X', 'Y'] }],
+      ['d', 'float'],
+      ['e', 'double'],
+      ['f', 'boolean'],
+      ['g', ['int', 'long']],
+    )
+    const value = {
+      a: 'é',
+      b: [{ é: -(2 ** 40) }, {}],
+      c: 'Y',
+      d: 0.1,
+      e: -1e300,
+      f: true,
+      g: { long: 5 },
+    }
+    const bytes = avsc.Type.forSchema(schema as avsc.Schema).toBuffer(value)
+    assert.equal(await decode(source('AVRO', schema), bytes), JSON.stringify(value))
+    assert.deepEqual(await encode(source('AVRO', schema), JSON.stringify(value)), bytes)
+    assert.deepEqual(
+      await encode(source('AVRO', schema), JSON.stringify({ ...value, a: { string: 'é' } })),
+      bytes,
+    )
+  })
+
+  it('keeps 64 bits and prints logical types', async () => {
+    const logical = (type: string, logicalType: string, more = {}) => ({
+      type,
+      logicalType,
+      name: 'F',
+      ...more,
+    })
+    const cases: [unknown, string, string][] = [
+      ['"long"', 'ffffffffffffffffff01', '-9223372036854775808'],
+      ['"bytes"', 'ff41', '"ÿA"'],
+      [logical('int', 'date'), '01', '"1969-12-31"'],
+      [logical('int', 'time-millis'), '02', '"00:00:00.001"'],
+      [logical('long', 'timestamp-micros'), '01', '"1969-12-31T23:59:59.999999Z"'],
+      [logical('long', 'timestamp-millis'), 'feffffffffffffffff01', '9223372036854775807'],
+      [logical('long', 'local-timestamp-nanos'), '02', '"1970-01-01T00:00:00.000000001"'],
+      [['null', logical('bytes', 'decimal', { precision: 4, scale: 2 })], '02040080', '"1.28"'],
+      [logical('fixed', 'decimal', { size: 2, precision: 4, scale: 2 }), 'fffb', '"-0.05"'],
+      [
+        logical('fixed', 'uuid', { size: 16 }),
+        'ab'.repeat(16),
+        '"abababab-abab-abab-abab-abababababab"',
+      ],
+      [logical('fixed', 'duration', { size: 12 }), '010000000200000003000000', '"P1M2DT0.003S"'],
+      [['double', 'string'], '00000000000000f07f', '{"double":"Infinity"}'],
+      [
+        recordOf(['__proto__', { type: 'map', values: 'int' }]),
+        '0202610200',
+        '{"__proto__":{"a":1}}',
+      ],
+    ]
+    for (const [schema, hex, json] of cases) {
+      assert.equal(await decode(source('AVRO', schema), Buffer.from(hex, 'hex')), json)
+      assert.equal((await encode(source('AVRO', schema), json)).toString('hex'), hex)
+    }
+  })
+
+  it('agrees with Date on the calendar', () => {
+    for (
+      let ms = Date.parse('0001-01-01T00:00Z');
+      ms < Date.parse('9999-12-31');
+      ms += 99_999_999_999
+    ) {
+      const text = new Date(ms).toISOString()
+      assert.equal(printIsoTimestamp(BigInt(ms), 3, true), text)
+      assert.equal(parseIsoTimestamp(text, 3, true), BigInt(ms))
+    }
+    assert.equal(parseIsoTimestamp('1970-01-01 01:00+01:00', 3, true), 0n)
+    assert.equal(parseIsoTimestamp('2023-02-29T00:00Z', 3, true), undefined)
+  })
+
+  it('refuses huge counts, endless nesting and truncated records', async () => {
+    const huge = Buffer.from('feffffffffffffff7f', 'hex')
+    const cases: [unknown, Buffer, RegExp][] = [
+      [{ type: 'array', items: 'null' }, huge, /expands to more than/],
+      [recordOf(['a', 'string']), huge, /^field a: the record ends too early/],
+      [recordOf(['a', 'R']), Buffer.alloc(0), /nested more than 100/],
+      ['"int"', Buffer.of(0, 0), /1 bytes follow/],
+    ]
+    for (const [schema, bytes, error] of cases)
+      assert.match((await decode(source('AVRO', schema), bytes)) ?? '', error)
+  })
+
+  it('coerces CSV cells, fills in defaults, and names the field at fault', async () => {
+    const record = recordOf(
+      ['id', 'long'],
+      ['zip', 'string'],
+      ['ok', ['null', 'boolean']],
+      ['tags', { type: 'array', items: 'int' }],
+    )
+    const schema = source('AVRO', {
+      ...record,
+      fields: [...record.fields, { name: 'n', type: 'int', default: 7 }],
+    })
+    const row = { id: '9007199254740993', zip: '01234', ok: 'TRUE', tags: '[1]', n: '' }
+    assert.equal(
+      await roundTrip(schema, cells(row)),
+      '{"id":9007199254740993,"zip":"01234","ok":true,"tags":[1],"n":7}',
+    )
+    await assert.rejects(
+      encode(schema, cells({ ...row, tags: '[1,2147483648]' })),
+      /field tags\[1\]: expected int/,
+    )
+    await assert.rejects(
+      encode(schema, cells({ ...row, ok: 'maybe' })),
+      /field ok: expected null or boolean/,
+    )
+    await assert.rejects(encode(schema, cells({ ...row, typo: '' })), /no field "typo"/)
+    await assert.rejects(encode(schema, '{"id":1}'), /field zip: the field is missing/)
+  })
+})
+
+describe('Protobuf records', () => {
+  const text = `syntax = "proto3"; package p; message A { uint64 big_id = 1; bool ok = 2; string zip = 3; optional A next = 4; }
+    message B { map<string, int32> m = 1; message C { int32 n = 1; } }`
+  const schema = source('PROTOBUF', text)
+
+  it('reads and writes the bytes that protobufjs does, with 64 bits exact', async () => {
+    const type = protobufjs.parse(text).root.lookupType('p.A')
+    const bytes = Buffer.concat([
+      Buffer.of(0),
+      type.encode(type.fromObject({ bigId: '18446744073709551615', zip: '1' })).finish(),
+    ])
+    assert.equal(
+      await decode(schema, bytes),
+      '{"big_id":"18446744073709551615","ok":false,"zip":"1"}',
+    )
+    assert.deepEqual(await encode(schema, '{"big_id":18446744073709551615,"zip":"1"}'), bytes)
+    assert.deepEqual(
+      await encode(
+        schema,
+        cells({ big_id: '18446744073709551615', ok: 'false', zip: '1', next: '' }),
+      ),
+      bytes,
+    )
+    await assert.rejects(encode(schema, cells({ ok: 'maybe' })), /p\.A\.ok/)
+  })
+
+  it('names nested messages by their indexes', async () => {
+    assert.deepEqual([...(await encode(schema, '{"n":1}', 'B.C'))], [4, 2, 2, 8, 1])
+    for (const index of [2, 0])
+      assert.equal(await decode(schema, Buffer.of(4, 2, index, 8, 1)), '{"n":1}')
+    assert.equal(await decode(schema, Buffer.of(2, 4)), 'the schema has no message at index 2')
+    await assert.rejects(encode(schema, '{}', 'Z'), /no message "Z"; it has A, B/)
+    assert.equal(
+      await decode(schema, await encode(schema, '{"m":{"__proto__":1}}', 'B')),
+      '{"m":{"__proto__":1}}',
+    )
+  })
+})
+
+describe('JSON Schema records', () => {
+  it('validates against references and keeps numbers exact', async () => {
+    const properties = { id: { $ref: 'id.json' }, zip: { type: 'string' } }
+    const references = [{ name: 'id.json', text: '{"type":"integer"}' }]
+    const schema = {
+      ...source('JSON', {
+        $id: 'https://example.com/a.json',
+        properties,
+        additionalProperties: false,
+      }),
+      references,
+    }
+    assert.equal(
+      await roundTrip(schema, cells({ id: '9007199254740993', zip: '1' })),
+      '{"id":9007199254740993,"zip":"1"}',
+    )
+    await assert.rejects(encode(schema, '{"id":"x"}'), /field id: must be integer/)
+    await assert.rejects(encode(schema, '{"typo":1}'), /field typo: must NOT have additional/)
+    assert.match((await decode(schema, Buffer.from('{'))) ?? '', /^invalid JSON/)
+  })
+})
+
+it('survives a short run of the fuzzer', () => {
+  const fuzzer = new SchemaFuzzer()
+  for (let seed = 1; seed <= 10; seed++) fuzzer.round(seed)
+  assert(fuzzer.counts.accepted > 0 && fuzzer.counts.refused > 0)
+})
