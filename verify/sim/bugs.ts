@@ -16,6 +16,8 @@ import { WIRE_BUGS } from './bugs-wire.ts'
 import { IDENTITY_BUGS } from './bugs-identity.ts'
 import { GROUP_BUGS } from './groups/bugs.ts'
 import type { GroupKind } from './groups/run.ts'
+import { MEMBERSHIP_BUGS } from './membership/bugs.ts'
+import type { Scenario } from './membership/plan.ts'
 import type { EnvWrap } from './node.ts'
 import { OPERATOR_BUGS } from './operators/bugs.ts'
 import type { OperatorConditions } from './operators/plan.ts'
@@ -38,6 +40,8 @@ export interface Bug {
   readonly operatorNeeds?: OperatorConditions
   /** The kind of group that shows it, in the group simulation. */
   readonly group?: GroupKind
+  /** The scenario that shows it, in the membership simulation. */
+  readonly scenario?: Scenario
   /** Where a short seed can't show it. */
   readonly mode?: 'full' | OwnMode
 }
@@ -58,4 +62,5 @@ export const BUGS: readonly Bug[] = [
   ...OPERATOR_BUGS,
   ...TRANSACTION_BUGS,
   ...GROUP_BUGS,
+  ...MEMBERSHIP_BUGS,
 ]

@@ -62,6 +62,8 @@ export class Faults {
 
   #strike(name: SomeFaultName, targets: FaultTargets, chance: Prng): void {
     if (this.#healed) return
+    // A single node that has not grown yet.
+    if (targets.nodes.length < 2 && Object.hasOwn(CLUSTER_STRIKES, name)) return
     const { simulation } = targets
     this.struck.push(`${name} at ${simulation.nowMs.toFixed(0)} ms`)
     simulation.trace(name)

@@ -4,11 +4,19 @@
 import type { LogId } from '../../src/base/brand.ts'
 import type { EpochStart } from '../../src/base/epoch-table.ts'
 import { comparePositions, type Position } from '../../src/base/position.ts'
+import type { MetadataImage } from '../../src/controller/metadata-image.ts'
+import type { MetadataView } from '../../src/controller/metadata-view.ts'
 import type { GroupMessage } from '../../src/replication/group-codec.ts'
 import type { GroupObserver, ObservedGroup } from '../../src/replication/observer.ts'
 import type { Problem, ProblemName } from './problems.ts'
 
-type Message = GroupMessage['message']
+export type Message = GroupMessage['message']
+
+/** Further invariants, which see what these see. */
+export interface ReplicaWatch {
+  stepped(node: number, group: ObservedGroup): void
+  sent?(node: number, group: ObservedGroup, to: number, message: Message): void
+}
 
 /** One replica in one process. */
 interface Seen {
@@ -37,11 +45,14 @@ interface GroupFacts {
   readonly promised: Map<number, Promised>
 }
 
-const NOTHING: Position = { epoch: -1, offset: 0 } as unknown as Position
+export const NOTHING: Position = { epoch: -1, offset: 0 } as unknown as Position
 
 export class Invariants {
   readonly #report: (problem: Problem) => void
   readonly #groups = new Map<LogId, GroupFacts>()
+  readonly watches: ReplicaWatch[] = []
+  /** The newest metadata that any node of today's build has applied. */
+  image: MetadataImage | undefined
 
   constructor(report: (problem: Problem) => void) {
     this.#report = report
@@ -50,13 +61,32 @@ export class Invariants {
   /** For one process of one node. */
   observer(node: number, incarnation: number): GroupObserver {
     return {
-      stepped: (group) => this.#stepped(node, incarnation, group),
-      sent: (group, to, message) => this.#checkPromise(node, group, to, message),
+      stepped: (group) => {
+        this.#stepped(node, incarnation, group)
+        for (const watch of this.watches) watch.stepped(node, group)
+      },
+      sent: (group, to, message) => {
+        this.#checkPromise(node, group, to, message)
+        for (const watch of this.watches) watch.sent?.(node, group, to, message)
+      },
       closed: (group) => {
         const { seen } = this.#facts(group.id)
         if (seen.get(node)?.group === group) seen.delete(node)
       },
     }
+  }
+
+  follow(metadata: Pick<MetadataView, 'image' | 'onChange'>): void {
+    const take = ({ image }: Pick<MetadataView, 'image'>): void => {
+      if (image.offset > (this.image?.offset ?? -1)) this.image = image
+    }
+    take(metadata)
+    metadata.onChange(take)
+  }
+
+  /** The highest position that any replica has known to be committed. */
+  commitOf(group: LogId): Position {
+    return this.#groups.get(group)?.committed ?? NOTHING
   }
 
   /** Offsets below it are committed. */
@@ -99,11 +129,12 @@ export class Invariants {
     const facts = this.#facts(group.id)
     const { raft } = group
     let seen = facts.seen.get(node)
-    if (seen?.group !== group) {
+    const isOpening = seen?.group !== group
+    if (seen === undefined || isOpening) {
       seen = { incarnation, group, role: '', term: -1, commit: NOTHING }
       facts.seen.set(node, seen)
     }
-    this.#checkPromises(facts, node, group)
+    this.#checkPromises(facts, node, group, isOpening)
     facts.logStart = Math.max(facts.logStart, group.stored.logStart)
     const { role, term, commit } = raft
     if (role !== seen.role || term !== seen.term) {
@@ -125,7 +156,7 @@ export class Invariants {
   }
 
   /** No double vote, not even across a restart: what was durable once stays. */
-  #checkPromises(facts: GroupFacts, node: number, group: ObservedGroup): void {
+  #checkPromises(facts: GroupFacts, node: number, group: ObservedGroup, isOpening: boolean): void {
     const { term, votedFor } = group.stored.durableHardState
     const before = facts.promised.get(node)
     if (before === undefined) {
@@ -141,6 +172,8 @@ export class Invariants {
       } else if (
         term === before.term &&
         before.votedFor !== undefined &&
+        // A replica that is created from a tombstone has spent its vote on itself.
+        !(isOpening && votedFor === node) &&
         // Whom it was healed by leads that epoch already: no vote can make another leader of it.
         facts.leaders.get(term)?.node !== votedFor
       ) {
@@ -250,7 +283,7 @@ function beginsAnew(facts: GroupFacts, suspect: boolean, { commit }: Seen): bool
   return suspect || commit.offset < Math.max(...removed)
 }
 
-function at({ epoch, offset }: Position): string {
+export function at({ epoch, offset }: Position): string {
   return `(${epoch}, ${offset})`
 }
 

@@ -6,7 +6,7 @@
 //   --builds B    one: today's build on every node; two: a released one on some; or the version of that release, such as 0.2.0
 //                 (default: as the seed draws, mostly one)
 //   --mode M      full (30 virtual seconds, the default), short (5), operators (backup, restore, clone, trim and odd object stores),
-//                 transactions, or groups (classic, consumer and share groups)
+//                 transactions, groups (classic, consumer and share groups), or membership (nodes join and leave, partitions move)
 //   --jobs N      processes (default: one per core)
 //   --minutes N   begin no more seeds after so many minutes
 //   --regressions run the seeds that once found something, first

@@ -6,6 +6,7 @@ import type { LossAdmin } from '../../src/admin/loss-admin.ts'
 import { Level } from '../../src/base/format-level.ts'
 import { STOP_MS_MAX } from '../../src/cli/stopping.ts'
 import type { Encryption } from '../../src/cluster/transport/encryption.ts'
+import type { MetadataView } from '../../src/controller/metadata-view.ts'
 import type { Env } from '../../src/env/env.ts'
 import type { Prng } from '../../src/env/sim/prng.ts'
 import type { SimHost } from '../../src/env/sim/sim-host.ts'
@@ -28,6 +29,8 @@ const RAFT_PORT = 9192
 const SECRET = 'known to all simulated nodes'
 const DATA_DIR = '/var/chronik'
 const WATCH_MS = 20
+/** What a node finds in place of its data if the volume is not mounted. */
+const BARE_MOUNT_POINT = '/var/unmounted'
 
 /** Small bounds, and times that fit into a seed. */
 const CONFIG: Readonly<Record<string, string>> = {
@@ -85,12 +88,28 @@ export class SimNode {
   wiped = false
   /** As an operator gives it at each start. */
   #lostDirectory: string | undefined
+  /** A spare has not been started yet. A node that is away is not restarted. A retired node is switched off for good. */
+  service: 'spare' | 'in' | 'away' | 'retired'
+  /** Whether it is started with a Raft port. A single node needs one only to grow. */
+  hasRaftPort: boolean
+  /** Whether it is started without a node id, so that the controller assigns one. */
+  omitsNodeId = false
+  /** While true, it is started with `--join` on an empty directory. The cluster must refuse it. */
+  isUnmounted = false
+  /** Whether the cluster has removed it, after which it may refuse to run. */
+  isRemoved: () => boolean = () => false
+  /** Of its present or last process. */
+  metadata: MetadataView | undefined
+  /** The nodes that it asks for admission; undefined for a founder. */
+  #seeds: readonly number[] | undefined
 
   constructor(options: SimNodeOptions) {
     const { id, simulation, plan } = options
     this.id = id
     this.build = plan.builds?.[id - 1] ?? 'today'
     this.#begun = this.build
+    this.service = id <= plan.nodes ? 'in' : 'spare'
+    this.hasRaftPort = plan.nodes > 1 || id > plan.nodes
     this.#simulation = simulation
     this.#plan = plan
     this.#products = options.products
@@ -125,6 +144,7 @@ export class SimNode {
 
   /** Starts it, and watches from then on that it runs. */
   watch(): void {
+    if (this.service === 'retired') return
     this.#wayBack.isOpen()
     this.#noteFatals()
     if (!this.host.alive) {
@@ -135,9 +155,21 @@ export class SimNode {
     this.#simulation.after(WATCH_MS, () => this.watch())
   }
 
+  /** Puts a spare into service. */
+  join(seeds: readonly number[]): void {
+    this.#seeds = seeds
+    this.service = 'in'
+    this.watch()
+  }
+
+  retire(): void {
+    this.service = 'retired'
+    this.kill()
+  }
+
   /** Begins a process now, if none runs. */
   boot(): void {
-    if (this.host.alive) return
+    if (this.host.alive || this.service !== 'in') return
     this.#restartAtMs = undefined
     this.#chronik = undefined
     this.#departures.ended(this.id)
@@ -148,16 +180,21 @@ export class SimNode {
     const start = this.starts
     const { tiering } = this.#plan
     const options: ChronikOptions = {
-      nodeId: this.id,
-      dataDir: DATA_DIR,
+      ...(this.omitsNodeId || this.isUnmounted ? {} : { nodeId: this.id }),
+      dataDir: this.isUnmounted ? BARE_MOUNT_POINT : DATA_DIR,
       listeners: [{ name: 'PLAINTEXT', port: NODE_PORT, ...this.#listensOn }],
-      ...(this.#plan.nodes > 1 ? { cluster: this.#cluster() } : {}),
+      ...(this.hasRaftPort ? { cluster: this.#cluster() } : {}),
       config: this.#config(),
       storage: this.#plan.storage,
       ...(tiering === undefined ? {} : { tiering: tiering.bounds }),
       observer: {
         ...this.#invariants.observer(this.id, start),
-        follows: (metadata) => this.#tiers?.follow(metadata),
+        follows: (metadata) => {
+          // The observer's type shows only the reading half of the node's controller.
+          this.metadata = metadata as MetadataView
+          this.#tiers?.follow(metadata)
+          if (this.#begun === 'today') this.#invariants.follow(metadata)
+        },
       },
       env: this.#wrap(env, this.id),
     }
@@ -196,11 +233,14 @@ export class SimNode {
   }
 
   #cluster(): ClusterOptions {
-    const ids = Array.from({ length: this.#plan.nodes }, (_, i) => i + 1)
-    const peers = ids.map((nodeId) => ({ nodeId, host: nodeHost(nodeId), port: RAFT_PORT }))
+    const founders = Array.from({ length: this.#plan.nodes }, (_, i) => i + 1)
+    const addressOf = (id: number) => ({ host: nodeHost(id), port: RAFT_PORT })
+    const others = founders.filter((id) => id !== this.id)
+    const join = (this.#seeds ?? (this.isUnmounted ? others : undefined))?.map(addressOf)
+    const peers = founders.map((nodeId) => ({ nodeId, ...addressOf(nodeId) }))
     return {
       raft: { host: this.#listensOn.host, port: RAFT_PORT },
-      peers,
+      ...(join !== undefined ? { join } : peers.length > 1 ? { peers } : {}),
       secret: SECRET,
       ...(this.#lostDirectory === undefined ? {} : { lostDirectory: this.#lostDirectory }),
     }
@@ -327,7 +367,11 @@ export class SimNode {
   /** A start may fail where the disk made it fail, and only there. */
   #startFailed(start: number, error: unknown, what = 'start'): void {
     if (start !== this.starts || !this.host.alive) return
-    if (this.diskFaults.size === 0 && !this.wiped) this.#failed(`${what} failed: ${textOf(error)}`)
+    if (error instanceof Error && error.name === 'NodeRemovedError' && this.isRemoved()) {
+      return this.retire()
+    }
+    const isRefused = this.wiped || this.isUnmounted
+    if (this.diskFaults.size === 0 && !isRefused) this.#failed(`${what} failed: ${textOf(error)}`)
     this.kill(this.wiped ? 2_000 : undefined)
   }
 

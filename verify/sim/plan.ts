@@ -108,6 +108,8 @@ export interface ProducerPlan {
 export interface Plan {
   readonly mode: Mode
   readonly nodes: number
+  /** Further machines, with the next ids, that may join the cluster. */
+  readonly spares?: number
   /** By node: what it begins as, where there are two builds. */
   readonly builds: readonly Build[] | undefined
   /** Which release the other build is. */

@@ -51,6 +51,19 @@ export const problemMeanings = {
   'read-cycle': "Transactions read each other's records in a cycle.",
   'hanging-transaction':
     'A transaction stayed open in a partition after its coordinator had ended it.',
+  'wrong-voters': "A replica's voters were not those of its last epoch start.",
+  'no-quorum': 'An election, a commit or a log start lacked a majority of one voter set.',
+  'learner-campaigned': 'A replica campaigned although its own configuration does not name it.',
+  'illegal-change':
+    'An epoch began with voters that may not follow the previous ones yet, or under a leader that is not among them.',
+  'learner-ahead': 'A replica that is no voter was sent uncommitted entries.',
+  'floor-lost': 'A replica could vote for a log that lacks a commit that it had held as a voter.',
+  'deleted-too-early': 'A replica was deleted before its removal was committed and recorded.',
+  'healed-too-early':
+    'A suspect replica was healed before every other voter had confirmed the term.',
+  'wrong-member': 'A node was admitted twice, under a wrong id, or below the feature level.',
+  'move-stalled': 'A partition took no writes for 5 s after its new replica had died.',
+  'change-stuck': 'After the faults had ended, a join, removal or reassignment did not finish.',
   'two-owners': 'Two members of a group owned one partition at the same time.',
   'not-converged':
     'After the faults had ended, a group did not assign each partition to one member.',

@@ -22,8 +22,10 @@ export interface RigOptions extends Pick<FaultTargets, 'clients' | 'crashClient'
 }
 
 export interface Rig {
-  /** They start with `watch()`. */
+  /** The nodes that are in service now. The founders start with `watch()`. */
   readonly nodes: readonly SimNode[]
+  /** Also spares and retired nodes. The index is the node id minus 1. */
+  readonly machines: readonly SimNode[]
   readonly faults: Faults
   readonly tiers: TierWatch | undefined
   readonly wayBack: WayBack
@@ -33,22 +35,33 @@ export interface Rig {
 
 export function buildRig({ clients, crashClient, ...options }: RigOptions): Rig {
   const { simulation, plan, invariants, report } = options
-  const wayBack = new WayBack(simulation, () => nodes, plan.release?.level ?? Infinity)
+  const wayBack = new WayBack(simulation, () => machines, plan.release?.level ?? Infinity)
   const store = plan.tiering && new SimS3(simulation)
   const tiers = store && new TierWatch(store, invariants, report)
   const departures = new Departures({
     ...{ nodes: plan.nodes, waitMs: plan.stopWaitMs, report },
     nowMs: () => simulation.nowMs,
   })
-  const nodes: readonly SimNode[] = Array.from(
-    { length: plan.nodes },
+  const machines: readonly SimNode[] = Array.from(
+    { length: plan.nodes + (plan.spares ?? 0) },
     (_, i) => new SimNode({ id: i + 1, ...options, wayBack, tiers, departures }),
   )
   const leaders = (): number[] =>
-    invariants.leaders((id, start) => nodes[id - 1]?.runs(start) === true)
+    invariants.leaders((id, start) => machines[id - 1]?.runs(start) === true)
+  const inService = (): SimNode[] => machines.filter(({ service }) => service === 'in')
   const faults = new Faults(
-    { simulation, nodes, store, clients, crashClient, leaders },
+    {
+      ...{ simulation, store, clients, crashClient, leaders },
+      get nodes() {
+        return inService()
+      },
+    },
     simulation.chance.split('faults'),
   )
-  return { nodes, faults, tiers, wayBack, leaders }
+  return {
+    ...{ machines, faults, tiers, wayBack, leaders },
+    get nodes() {
+      return inService()
+    },
+  }
 }

@@ -1,6 +1,7 @@
 // Runs one seed of whichever simulation its mode names.
 
 import { runGroupSeed } from './groups/run.ts'
+import { runMembershipSeed } from './membership/run.ts'
 import { runOperatorSeed } from './operators/run.ts'
 import { runSeed } from './run.ts'
 import type { SeedOptions, SeedResult } from './summary.ts'
@@ -11,6 +12,7 @@ export async function runAnySeed(options: SeedOptions): Promise<SeedResult> {
   if (mode === 'operators') return runOperatorSeed(options)
   if (mode === 'transactions') return runTransactionSeed(options)
   if (mode === 'groups') return runGroupSeed(options)
+  if (mode === 'membership') return runMembershipSeed(options)
   const result = await runSeed({ ...options, mode })
   const builds = result.builds === undefined ? [] : [`builds: ${result.builds.join(', ')}`]
   const story = [...builds, ...result.faults.map((fault) => `fault: ${fault}`)]

@@ -95,6 +95,6 @@ export async function runObserver(client: Client, history: History): Promise<voi
       const read = await readOffset(client, chance.pick(INPUTS), false)
       history.offsets.push({ ...read, outputEnd: await offsetOf(client, OUTPUT, 'end') })
     }
-    await client.sleep(chance.between(10, 150))
+    await client.sleep(chance.between(10, 150) * world.plan.leisure)
   }
 }

@@ -100,7 +100,7 @@ class Instance {
       }
       await this.#transact(this.#position)
       // Without a pause, the next transaction meets the markers of this one.
-      if (chance.chance(0.6)) await this.#client.sleep(chance.between(20, 250))
+      if (chance.chance(0.6)) await this.#client.sleep(chance.between(20, 250) * world.plan.leisure)
     }
   }
 

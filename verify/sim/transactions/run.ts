@@ -5,6 +5,7 @@ import { tieredConfigs } from '../bucket.ts'
 import type { SeedOptions, SeedResult } from '../summary.ts'
 import { type Client, nameOf, type Place } from '../workload/client.ts'
 import { LogCopy } from '../workload/logs.ts'
+import type { WorkloadNeeds } from '../workload/plan.ts'
 import { type Batch, type Entry, offsetOf } from '../workload/reading.ts'
 import { runWorkload, STAGE_MS_MAX, stuck, type Workload } from '../workload/run.ts'
 import type { WorkloadWorld } from '../workload/world.ts'
@@ -17,8 +18,8 @@ import { Processor } from './processor.ts'
 
 const { INPUTS, OUTPUT, TABLE } = observing
 
-export function runTransactionSeed(options: SeedOptions): Promise<SeedResult> {
-  return runWorkload(options, {
+export function transactionNeeds(options: SeedOptions): WorkloadNeeds {
+  return {
     moments: [
       'end',
       'end',
@@ -35,6 +36,12 @@ export function runTransactionSeed(options: SeedOptions): Promise<SeedResult> {
       'transaction.abort.timed.out.transaction.cleanup.interval.ms': '200',
       'chronik.transaction.orphan.check.ms': '200',
     },
+  }
+}
+
+export function runTransactionSeed(options: SeedOptions): Promise<SeedResult> {
+  return runWorkload(options, {
+    ...transactionNeeds(options),
     counters: [
       "transactions of Chronik's client",
       ...[1, 2].flatMap((version) => [
@@ -54,7 +61,7 @@ export function runTransactionSeed(options: SeedOptions): Promise<SeedResult> {
   })
 }
 
-class TransactionWorkload implements Workload {
+export class TransactionWorkload implements Workload {
   readonly topics: Workload['topics']
   readonly #world: WorkloadWorld
   readonly #history = emptyHistory()

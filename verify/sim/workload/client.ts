@@ -71,7 +71,7 @@ export class Client {
     this.env = this.host.boot()
     this.chance = world.simulation.chance.split(`client ${name}`)
     this.cluster = new Cluster(this.env, {
-      bootstrap: world.rig.nodes.map(({ id }) => addressOf(id)),
+      bootstrap: world.rig.machines.map(({ id }) => addressOf(id)),
       ...{ clientId: name, requestTimeoutMs: REQUEST_TIMEOUT_MS, connectTimeoutMs: 200 },
     })
   }
@@ -150,7 +150,7 @@ export class Client {
     }
     // Any error is retried: a cluster that is still being upgraded refuses transactions here.
     const { outcome, response } = await this.call(findCoordinator, {
-      to: this.chance.between(1, this.world.plan.nodes),
+      to: this.chance.pick(this.world.rig.nodes).id,
       version: 3,
       body: 'group' in target ? { key: target.group } : { key: target.transactionalId, keyType: 1 },
       errorOf: ({ errorCode }) => errorCode,

@@ -2,6 +2,7 @@
 
 import { createTopic, type NewTopic } from '../../../src/client/admin-topics.ts'
 import { KafkaError } from '../../../src/client/client-error.ts'
+import type { Prng } from '../../../src/env/sim/prng.ts'
 import { Simulation } from '../../../src/env/sim/simulation.ts'
 import { OutgoingInstalls } from '../../../src/replication/outgoing-installs.ts'
 import { loadProducts } from '../builds.ts'
@@ -10,13 +11,15 @@ import { replace } from '../replace.ts'
 import type { SeedOptions, SeedResult } from '../summary.ts'
 import { requireLatestLevel, upgradeAll } from '../upgrades.ts'
 import { type Client, unlessTransient } from './client.ts'
-import { planWorkload, TIMELINE_MS, type WorkloadNeeds } from './plan.ts'
+import { planWorkload, type WorkloadNeeds, type WorkloadPlan } from './plan.ts'
 import { WorkloadWorld } from './world.ts'
 
 export interface Workload {
   readonly topics: readonly NewTopic[]
   /** Starts the clients. The cluster may still be of the released build. */
   start(): void
+  /** Called when the faults begin. */
+  disturb?(): void
   /** After the healing: requires progress, ends the clients and checks what they saw. */
   finish(): Promise<void>
 }
@@ -24,6 +27,8 @@ export interface Workload {
 export interface WorkloadKind extends WorkloadNeeds {
   /** Every counter that a long run must reach, beside the common ones. */
   readonly counters: readonly string[]
+  /** Instead of `planWorkload`. */
+  plan?(chance: Prng): WorkloadPlan
   /** Changes the product's classes for one seed, and returns what undoes that. */
   instrument?(world: WorkloadWorld): readonly (() => void)[]
   create(world: WorkloadWorld): Workload
@@ -36,7 +41,8 @@ const COUNTERS = ['aimed faults', 'delayed requests', 'trims', 'installs', 'tier
 export async function runWorkload(options: SeedOptions, kind: WorkloadKind): Promise<SeedResult> {
   const { seed, log, bug, without } = options
   const simulation = new Simulation(seed, log === undefined ? {} : { log })
-  const whole = planWorkload(simulation.chance.split('plan'), options, kind)
+  const chance = simulation.chance.split('plan')
+  const whole = kind.plan?.(chance) ?? planWorkload(chance, options, kind)
   const isKept = ({ index }: { readonly index: number }): boolean => without?.has(index) !== true
   const plan = { ...whole, faults: whole.faults.filter(isKept), aimed: whole.aimed.filter(isKept) }
   const products = await loadProducts(plan.release)
@@ -51,7 +57,7 @@ export async function runWorkload(options: SeedOptions, kind: WorkloadKind): Pro
     world.report({ name: 'node-failed', where: 'the simulation', text: textOf(error) })
   }
   for (const one of undo.toReversed()) one?.()
-  const { nodes, faults } = world.rig
+  const { machines, faults } = world.rig
   return {
     ...{ seed, problems: world.problems, coverage: world.coverage, virtualMs: simulation.nowMs },
     ...{
@@ -61,7 +67,7 @@ export async function runWorkload(options: SeedOptions, kind: WorkloadKind): Pro
     },
     planned: [...plan.faults, ...plan.aimed],
     story: [...world.story, ...faults.struck.map((fault) => `fault: ${fault}`)],
-    starts: nodes.reduce((sum, { starts }) => sum + starts, 0),
+    starts: machines.reduce((sum, { starts }) => sum + starts, 0),
     traceHash: simulation.traceHash,
   }
 }
@@ -83,14 +89,15 @@ async function play(world: WorkloadWorld, workload: Workload): Promise<void> {
     await upgradeAll({ simulation, nodes, leaders })
     world.count('upgraded clusters')
   }
-  faults.schedule(plan.faults, undefined)
+  faults.schedule(plan.faults, plan.victim)
   world.arm(plan.aimed)
-  if (!(await world.stage(world.sleep(TIMELINE_MS), Infinity, stuck('the timeline')))) return
+  workload.disturb?.()
+  if (!(await world.stage(world.sleep(plan.durationMs), Infinity, stuck('the timeline')))) return
 
   world.phase = 'healed'
   world.note('the faults end')
   faults.heal()
-  if (plan.builds !== undefined) await requireLatestLevel({ world, nodes })
+  if (plan.builds !== undefined) await requireLatestLevel({ world, nodes: world.rig.nodes })
   await workload.finish()
   wayBack.check((problem) => world.report(problem))
   world.count('tiered segments', world.rig.tiers?.segments ?? 0)

@@ -116,7 +116,7 @@ export class WorkloadWorld {
   /** A client has reached `moment` with this node. */
   reach(moment: string, nodeId: number): void {
     const fault = this.#armed.find((armed) => armed.moment === moment)
-    const node = this.rig.nodes[nodeId - 1]
+    const node = this.rig.machines[nodeId - 1]
     if (fault === undefined || node === undefined) return
     this.#armed = this.#armed.filter((armed) => armed !== fault)
     this.simulation.after(fault.lagMs, () => {

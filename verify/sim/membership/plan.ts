@@ -1,0 +1,87 @@
+// What a seed of the membership simulation does: its scenario, its machines and its faults.
+
+import type { Prng } from '../../../src/env/sim/prng.ts'
+import { LATEST_RELEASE } from '../../released/releases.ts'
+import type { SeedOptions } from '../summary.ts'
+import { planWorkload, type WorkloadNeeds, type WorkloadPlan } from '../workload/plan.ts'
+
+/** The nodes that found the cluster, and the machines that may join it. */
+const MACHINES = {
+  /** Partitions move among fixed nodes, with any replication factor. */
+  reassign: { nodes: 4, spares: 0 },
+  /** A single node grows to three. */
+  grow: { nodes: 1, spares: 2 },
+  /** A node joins, and then a founder or the controller is removed. */
+  replace: { nodes: 3, spares: 1 },
+  /** A node joins, and a node that has died for good is removed. */
+  'remove-dead': { nodes: 3, spares: 1 },
+  /** A founder is down while three nodes join and the other founders are removed. */
+  away: { nodes: 3, spares: 3 },
+  /** A node joins and partitions move, while one founder's journal or disk is lost. */
+  damage: { nodes: 3, spares: 1 },
+  /** A node joins, and the balancer fills it. */
+  balance: { nodes: 3, spares: 1 },
+  /** One move without other faults, whose new replica dies at one of its steps. */
+  'new-replica-dies': { nodes: 4, spares: 0 },
+} as const
+export type Scenario = keyof typeof MACHINES
+export const SCENARIOS = Object.keys(MACHINES) as Scenario[]
+
+/** The steps of a move. Each is reached on a node, which an aimed fault then strikes. */
+export const MOVE_STEPS = [
+  'learner created',
+  'learner caught up',
+  'joint epoch begun',
+  'joint epoch accepted',
+  'joint epoch committed',
+  'final epoch begun',
+  'final epoch accepted',
+  'final epoch committed',
+] as const
+export type MoveStep = (typeof MOVE_STEPS)[number]
+
+const DAMAGES_FROM = 4_000
+
+/** Consecutive seeds take the scenarios in turn. */
+export const scenarioOf = ({ seed, bug }: SeedOptions): Scenario =>
+  bug?.scenario ?? SCENARIOS[seed % SCENARIOS.length]!
+
+export function planMembership(
+  chance: Prng,
+  options: SeedOptions,
+  needs: WorkloadNeeds,
+): WorkloadPlan {
+  const scenario = scenarioOf(options)
+  const { nodes, spares } = MACHINES[scenario]
+  const moments = [...MOVE_STEPS, ...MOVE_STEPS, 'replica deleted', 'end', 'produce done']
+  // The faults are drawn for a cluster even if it begins as a single node.
+  const drawn = { ...options, nodes: Math.max(3, nodes), builds: 'one' } as const
+  const base = planWorkload(chance, drawn, { ...needs, moments })
+  const upgrade = planUpgrade(chance.split('upgrade'), nodes, options)
+  const plan = { ...base, ...upgrade, nodes, spares, leisure: chance.pick([1, 3, 3, 3]) }
+  if (scenario === 'new-replica-dies') return { ...plan, faults: [], aimed: [] }
+  if (scenario !== 'damage') return plan
+  const names = options.bug?.needs?.damages ?? [
+    chance.pick(['journal-damage', 'new-disk'] as const),
+  ]
+  const damages = names.map((name, i) => {
+    return { name, index: DAMAGES_FROM + i, atMs: chance.between(50, plan.durationMs - 800) }
+  })
+  return { ...plan, faults: [...plan.faults, ...damages], victim: chance.between(1, nodes) }
+}
+
+/** Some clusters are formed by the released build, and change their members after a rolling upgrade. */
+function planUpgrade(
+  chance: Prng,
+  nodes: number,
+  { builds, bug }: SeedOptions,
+): Pick<WorkloadPlan, 'builds' | 'release' | 'upgradeDelayMs'> {
+  const wanted = bug === undefined ? builds : (bug.builds ?? 'one')
+  const isUpgraded = wanted === undefined ? chance.chance(0.12) : wanted !== 'one'
+  if (!isUpgraded) return { builds: undefined, release: undefined, upgradeDelayMs: undefined }
+  return {
+    builds: Array.from({ length: nodes }, () => 'released'),
+    release: LATEST_RELEASE,
+    upgradeDelayMs: chance.pick([0, 300]),
+  }
+}
