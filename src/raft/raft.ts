@@ -9,7 +9,7 @@ import { assert, unreachable } from '../base/assert.ts'
 import type { LeaderEpoch, NodeId, Offset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
 import type { Voter } from '../base/voter.ts'
-import { VoterSet } from '../base/voter-set.ts'
+import type { VoterSet } from '../base/voter-set.ts'
 import type { Effects, InstallPlan, LocalBytes, RaftEvent, SendPlan } from './events.ts'
 import type { ProgressTracker } from './progress-tracker.ts'
 import type { BatchRef } from './messages.ts'
@@ -22,10 +22,7 @@ import type { RaftTiming } from './timing.ts'
 export type { RaftTiming } from './timing.ts'
 export type { RaftRole } from './roles.ts'
 
-export interface RaftOptions extends Omit<ReplicaOptions, 'voters' | 'directoryId'> {
-  /** Node ids alone stand for voters whose directories the driver checks. */
-  readonly voters: VoterSet | readonly NodeId[]
-  readonly directoryId?: string
+export interface RaftOptions extends ReplicaOptions {
   readonly timing: RaftTiming
   /** Uniform in [0, 1): spreads retries. */
   readonly random: () => number
@@ -43,13 +40,8 @@ export class Raft<B extends BatchRef = BatchRef> {
 
   constructor(options: RaftOptions) {
     const { timing, random, mayLead, nowMs } = options
-    const { directoryId = '' } = options
-    const voters =
-      options.voters instanceof VoterSet
-        ? options.voters
-        : new VoterSet(options.voters.map((nodeId) => ({ nodeId, directoryId })))
     this.self = options.self
-    this.#replica = new Replica({ ...options, directoryId, voters })
+    this.#replica = new Replica(options)
     this.#roles = new Roles({ replica: this.#replica, timing, random, mayLead, nowMs })
     this.#reportedVoters = this.voters
   }
