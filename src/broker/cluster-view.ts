@@ -91,6 +91,21 @@ export class ClusterView {
     return this.#host.isUp(nodeId)
   }
 
+  /** The node is up, is not stopping, and its disk responds and has space. */
+  isLeaderEligible(nodeId: NodeId): boolean {
+    return this.#host.isFit(nodeId)
+  }
+
+  /** Those of the nodes that are in-sync voters of the partition. */
+  inSyncAmong({ log }: Partition, nodes: readonly NodeId[]): readonly NodeId[] {
+    const voters = nodes.filter((nodeId) => log.voters.includes(nodeId))
+    return voters.length === 0 ? voters : this.#host.inSync(log.id, voters)
+  }
+
+  isInSyncHere(partition: Partition): boolean {
+    return this.inSyncAmong(partition, [this.nodeId]).length > 0
+  }
+
   /** A replica that is being added joins the ISR once it is a voter. */
   inSyncReplicas(topic: TopicImage, partition: PartitionImage): readonly NodeId[] {
     const id = logIdOf(topic, partition.index)

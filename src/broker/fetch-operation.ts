@@ -18,6 +18,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import type { Deadline } from './deadlines.ts'
 import type { FetchTarget } from './fetch-sessions.ts'
 import { LateReads } from './late-reads.ts'
+import type { ReplicaSelector } from './replica-selector.ts'
 import type { Services } from './services.ts'
 
 export interface FetchLimits {
@@ -43,6 +44,8 @@ export interface FetchOperationOptions {
   readonly limits: FetchLimits
   /** The partition of a target, or the error that there is none. */
   readonly find: (target: FetchTarget) => Partition | ErrorCode
+  /** Undefined: only leaders serve. */
+  readonly selector?: ReplicaSelector | undefined
 }
 
 /** A target that a waiting fetch listens to. */
@@ -182,9 +185,7 @@ export class FetchOperation {
     for (const watched of moved) {
       watched.moved = false
       const { target, partition } = watched
-      const answer = partition.fetch(
-        this.#readOf(target, { maxBytes: target.maxBytes, minOneBatch: true }),
-      )
+      const answer = this.#read(partition, target, { maxBytes: target.maxBytes, minOneBatch: true })
       // Not in memory: whatever it is, it is more than there was.
       if (answer instanceof Promise) {
         // The answer reads it again, with its own byte limits, and there a failure is told.
@@ -233,9 +234,7 @@ export class FetchOperation {
       const left = limits.maxBytes - (this.#late?.reservedBytes ?? 0) - bytesRead
       const maxBytes = Math.max(0, Math.min(target.maxBytes, left))
       // KIP-74: the first records are returned whole even over the limits, so that a large batch stops nobody.
-      const answer = partition.fetch(
-        this.#readOf(target, { maxBytes, minOneBatch: bytesRead === 0 }),
-      )
+      const answer = this.#read(partition, target, { maxBytes, minOneBatch: bytesRead === 0 })
       if (answer instanceof Promise) {
         return answer.then((settled) => {
           this.#take(found, { partition, answer: settled })
@@ -256,14 +255,20 @@ export class FetchOperation {
     this.#late.begin(i, one, targets[i]!.maxBytes)
   }
 
-  #readOf(target: FetchTarget, bounds: FetchBounds): FetchRequest {
-    return {
+  #read(
+    partition: Partition,
+    target: FetchTarget,
+    bounds: FetchBounds,
+  ): FetchAnswer | Promise<FetchAnswer> {
+    const { selector } = this.#options
+    const request: FetchRequest = {
       fetchOffset: asOffset(target.fetchOffset),
       currentLeaderEpoch: target.currentLeaderEpoch,
       lastFetchedEpoch: target.lastFetchedEpoch,
       readCommitted: this.#options.limits.readCommitted === true,
       ...bounds,
     }
+    return selector === undefined ? partition.fetch(request) : selector.fetch(partition, request)
   }
 
   /**
@@ -279,7 +284,7 @@ export class FetchOperation {
   }
 }
 
-/** Since `answer` was given. */
+/** Since `answer` was given. Always true on a follower, which is then read once more. */
 function hasMoved({ log, stable }: Partition, target: FetchTarget, answer: FetchAnswer): boolean {
   return (
     log.highWatermark !== answer.highWatermark ||
@@ -290,7 +295,8 @@ function hasMoved({ log, stable }: Partition, target: FetchTarget, answer: Fetch
 }
 
 function isUrgent(answer: FetchAnswer): boolean {
-  return answer.error !== ErrorCode.NONE || answer.diverging !== undefined
+  const { error, diverging, preferredReplica } = answer
+  return error !== ErrorCode.NONE || diverging !== undefined || preferredReplica !== undefined
 }
 
 function absent(error: ErrorCode): FetchAnswer {

@@ -56,7 +56,7 @@ const told = (changes: Partial<Told> = {}): Told => ({
   lastStableOffset: 0,
   logStart: 0,
   recordBytes: 0,
-  diverging: false,
+  redirects: false,
   ...changes,
 })
 

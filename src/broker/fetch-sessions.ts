@@ -36,7 +36,8 @@ export interface Told {
   readonly lastStableOffset: number
   readonly logStart: number
   readonly recordBytes: number
-  readonly diverging: boolean
+  /** The response has a diverging epoch or a preferred read replica. */
+  readonly redirects: boolean
 }
 
 interface Session {
@@ -150,7 +151,7 @@ export class FetchSessions {
     const changed =
       told.recordBytes > 0 ||
       told.errorCode !== ErrorCode.NONE ||
-      told.diverging ||
+      told.redirects ||
       told.highWatermark !== target.toldHighWatermark ||
       told.lastStableOffset !== target.toldLastStableOffset ||
       told.logStart !== target.toldLogStart

@@ -1,7 +1,7 @@
 // Reading a partition for a consumer: whole batches below the high watermark, never above it (law R9). A `read_committed`
 // consumer reads below the last stable offset, and is told which of the batches were aborted.
 
-import type { LeaderEpoch, Offset } from '../base/brand.ts'
+import type { LeaderEpoch, NodeId, Offset } from '../base/brand.ts'
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { AbortedRange, OlderRecords } from '../replicated/older-records.ts'
@@ -27,6 +27,8 @@ export interface FetchRequest extends FetchBounds {
   readonly lastFetchedEpoch: number
   /** Default: `read_uncommitted`. */
   readonly readCommitted?: boolean
+  /** A follower may serve it (KIP-392). */
+  readonly allowsFollower?: boolean
 }
 
 interface BoundedRequest extends FetchRequest {
@@ -52,6 +54,8 @@ export interface FetchAnswer {
   readonly readElsewhere?: (bounds: FetchBounds) => Promise<FetchAnswer>
   /** The client's log split from ours: the last epoch both may share, and where it ends here (KIP-595's Fetch v12). */
   readonly diverging: { readonly epoch: LeaderEpoch; readonly endOffset: Offset } | undefined
+  /** The client is to fetch from this follower instead (KIP-392); the answer has no records. */
+  readonly preferredReplica?: NodeId
 }
 
 /** As much of a log as a reader needs. */
@@ -83,9 +87,31 @@ export function readForFetch(
 ): FetchAnswer | Promise<FetchAnswer> {
   const { log } = records
   const refused = checkLeader(log.role, request.currentLeaderEpoch)
-  if (refused !== ErrorCode.NONE) return failed(refused)
+  if (refused !== ErrorCode.NONE) {
+    const mayServe = refused === ErrorCode.NOT_LEADER_OR_FOLLOWER && followerServes(log, request)
+    return mayServe ? readAsFollower(records, request) : failed(refused)
+  }
   if (request.fetchOffset < log.logStart) return failed(outOfRange(log))
   return isBeyond(log, request) ? beyond(records, request) : readWithin(records, request)
+}
+
+/** A follower without a leader would never get new records, and only a leader may declare an offset out of range (law R9). */
+function followerServes(log: ReadableLog, request: FetchRequest): boolean {
+  if (request.allowsFollower !== true) return false
+  if (log.role.kind !== 'follower' || log.role.leader === undefined) return false
+  return request.fetchOffset >= log.logStart && !isBeyond(log, request)
+}
+
+/** A follower's log may differ from the leader's above the high watermark, so only the leader reports a divergence. */
+function readAsFollower(
+  records: ReadableRecords,
+  request: FetchRequest,
+): FetchAnswer | Promise<FetchAnswer> {
+  const { fetchOffset, lastFetchedEpoch } = request
+  const isDiverging =
+    lastFetchedEpoch >= 0 &&
+    divergence(records, asLeaderEpoch(lastFetchedEpoch), fetchOffset) !== undefined
+  return isDiverging ? failed(ErrorCode.NOT_LEADER_OR_FOLLOWER) : readWithin(records, request)
 }
 
 function readWithin(

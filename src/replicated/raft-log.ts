@@ -104,6 +104,14 @@ export class RaftLog implements ReplicatedLog, GroupListener {
     return this.#group.stored.txnIndex
   }
 
+  followerEnd(node: NodeId): Offset | undefined {
+    return this.#group.followers.acknowledgedEnd(node)
+  }
+
+  sendCommitsPromptly(): void {
+    this.#group.sendCommitsPromptly()
+  }
+
   needSnapshot(): boolean {
     return this.#group.needSnapshot()
   }

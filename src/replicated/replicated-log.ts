@@ -105,6 +105,10 @@ export interface ReplicatedLog {
   readonly voters: readonly NodeId[]
   /** This replica is the only voter, so no other can lead or repair it. */
   readonly isSoleVoter: boolean
+  /** Leader only: the offset up to which the follower has acknowledged; undefined if it has not in this epoch, or is suspect. */
+  followerEnd(node: NodeId): Offset | undefined
+  /** Leader only: consumers fetch from a follower, so `LogSpec.commitMayWait` does not apply until this epoch ends. */
+  sendCommitsPromptly(): void
   segments(): readonly SegmentInfo[]
   /** Closes the active segment soon, if it holds records. After a restart it may be open again. */
   roll(): void

@@ -1,6 +1,6 @@
 // What the leader of a group knows of its followers: who holds what, since when, and who lags.
 
-import type { NodeId } from '../base/brand.ts'
+import type { NodeId, Offset } from '../base/brand.ts'
 import { comparePositions, type Position } from '../base/position.ts'
 import type { VoterSet } from '../base/voter-set.ts'
 import type { Raft } from '../raft/raft.ts'
@@ -74,6 +74,12 @@ export class Followers {
     if (progress === undefined || !progress.answered || progress.suspect) return false
     const caughtUpMs = this.caughtUpMs(node)
     return caughtUpMs !== undefined && this.#now() - caughtUpMs <= lagMsMax
+  }
+
+  /** The offset up to which the follower acknowledged in this epoch; undefined if it has not, or is suspect. */
+  acknowledgedEnd(node: NodeId): Offset | undefined {
+    const progress = this.#raft.followers.get(node)
+    return progress?.answered === true && !progress.suspect ? progress.match.offset : undefined
   }
 
   /** How many voters hold the position durably, as `inSyncCountOf` counts. The leader is included, suspects are not. */

@@ -376,6 +376,10 @@ export class RaftGroup {
     if (!this.#closed) this.#replicator.tellCommit()
   }
 
+  sendCommitsPromptly(): void {
+    this.#replicator.sendCommitsPromptly()
+  }
+
   /** Law R9: this leadership stood at some moment after the call. */
   async confirm(): Promise<boolean> {
     const raft = this.#raft

@@ -1,7 +1,7 @@
 // The sending side of one group's leader. It asks the core what each follower needs next, reads the bytes, and keeps a bounded window of
 // them in flight. Live batches come from memory in the same event loop turn; a follower that is behind is fed from disk.
 
-import type { LogId, NodeId } from '../base/brand.ts'
+import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
 import { comparePositions, type Position } from '../base/position.ts'
 import type { InstallPlan, SendPlan } from '../raft/events.ts'
 import type { Raft } from '../raft/raft.ts'
@@ -62,6 +62,7 @@ export class Replicator {
   readonly #peers = new Map<NodeId, Peer>()
   /** Built during the current `pump`, in which the core's log and commit don't change. */
   readonly #frames: AppendFrame[] = []
+  #promptEpoch: LeaderEpoch | undefined
 
   constructor(options: ReplicatorOptions) {
     this.#node = options.node
@@ -76,7 +77,18 @@ export class Replicator {
   }
 
   pump(): void {
-    this.#pumpAll(this.#commitWaits)
+    this.#pumpAll(this.#commitDelay)
+  }
+
+  /** Until this leader epoch ends, followers hear of each commit at once, because consumers fetch from them. */
+  sendCommitsPromptly(): void {
+    if (this.#promptEpoch === this.#raft.term) return
+    this.#promptEpoch = this.#raft.term
+    this.#again()
+  }
+
+  get #commitDelay(): (() => void) | undefined {
+    return this.#promptEpoch === this.#raft.term ? undefined : this.#commitWaits
   }
 
   tellCommit(): void {
@@ -197,7 +209,7 @@ export class Replicator {
     if (!same) permit?.release()
     const frame = same ? this.#frameOf({ ...plan, probe: now.probe }, bytes) : undefined
     if (frame === undefined || this.#sendAppend(node, frame, permit)) {
-      this.#pumpTo(node, this.#commitWaits)
+      this.#pumpTo(node, this.#commitDelay)
     }
     this.#closeFrames()
   }
@@ -270,7 +282,7 @@ export class Replicator {
       ...{ reading: false, inFlightBytes: 0, inFlight: [], snapshotAsked: false },
       resume: () => {
         if (this.#peers.get(node) !== peer) return
-        this.#pumpTo(node, this.#commitWaits)
+        this.#pumpTo(node, this.#commitDelay)
         this.#closeFrames()
       },
     }

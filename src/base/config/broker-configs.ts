@@ -20,6 +20,7 @@ import { loginConfigs } from './login-configs.ts'
 import { objectStoreConfigs } from './object-store-configs.ts'
 import { quotaConfigs } from './quota-configs.ts'
 import { reassignmentConfigs } from './reassignment-configs.ts'
+import { replicaSelectorConfigs } from './replica-selector-configs.ts'
 import { superusersProblem } from './superusers.ts'
 import { tierCopyingConfigs } from './tier-copying-configs.ts'
 import { tierReadingConfigs } from './tier-reading-configs.ts'
@@ -83,6 +84,7 @@ export const brokerConfigs = {
       'The rack of this node. Replicas are spread across racks, because the nodes of one rack may fail together. An empty ' +
       'value means that the node has no rack.',
   }),
+  ...replicaSelectorConfigs,
   'num.partitions': intConfig({
     default: 1,
     min: 1,

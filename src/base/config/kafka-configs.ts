@@ -202,10 +202,6 @@ const kafkaOnly: readonly KafkaOnly[] = [
     why: 'tiered storage is built in, and has no plugins or thread pools to configure',
   },
   {
-    names: ['replica.selector.class'],
-    why: 'consumers fetch from leaders only',
-  },
-  {
     names: ['cordoned.log.dirs'],
     why: 'a node has one data directory; `chronik cluster drain` keeps new replicas off it',
   },

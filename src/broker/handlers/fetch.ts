@@ -8,6 +8,7 @@ import type { ApiHandler } from '../dispatcher.ts'
 import { FetchOperation, type FetchFound } from '../fetch-operation.ts'
 import type { FetchContext, FetchTarget, Told } from '../fetch-sessions.ts'
 import { Accepted, type Handled, type RequestContext } from '../handler.ts'
+import { ReplicaSelector } from '../replica-selector.ts'
 import type { Services } from '../services.ts'
 import { CurrentLeaders } from './current-leaders.ts'
 import { findPartition } from './find-partition.ts'
@@ -31,9 +32,9 @@ export class FetchHandler implements ApiHandler<Request, Response> {
     'Incremental fetch sessions (KIP-227), topic ids, epoch fencing and diverging epochs (KIP-320, ' +
     'KIP-595) and the current leader in error responses (KIP-951) are supported. `read_committed` ' +
     'consumers read up to the last stable offset, which is reported as -1 while a leader loads its producer state. ' +
-    'Fetching from ' +
-    'followers (KIP-392) is not supported: a consumer that keeps fetching from a follower is redirected ' +
-    'to the leader as its preferred read replica. Kafka brokers cannot replicate from a Chronik node.'
+    'A consumer that sets `client.rack` fetches from an in-sync replica in its rack (KIP-392); only ' +
+    'the leader reports `OFFSET_OUT_OF_RANGE` or a diverging epoch. A follower that does not serve a consumer ' +
+    'redirects it to the leader. Kafka brokers cannot replicate from a Chronik node.'
   readonly #services: Services
 
   constructor(services: Services) {
@@ -59,6 +60,10 @@ export class FetchHandler implements ApiHandler<Request, Response> {
         readCommitted: request.isolationLevel === READ_COMMITTED,
       },
       find: (target) => findPartition(this.#services, context, AclOperation.read, target),
+      selector: ReplicaSelector.of(this.#services, {
+        rack: request.rackId,
+        listener: context.listener,
+      }),
     })
     const found = operation.run()
     const respond = (settled: readonly FetchFound[]): Response =>
@@ -148,6 +153,9 @@ export class FetchHandler implements ApiHandler<Request, Response> {
     if (answer.diverging !== undefined && version >= 12) {
       return { ...data, divergingEpoch: answer.diverging }
     }
+    if (answer.preferredReplica !== undefined && errorCode === ErrorCode.NONE) {
+      return { ...data, preferredReadReplica: answer.preferredReplica }
+    }
     if (version < 16) {
       if (errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER || !context.keepsComing()) return data
       // After leaders have changed back and forth, librdkafka may believe that it was told to read from this follower, which Kafka
@@ -188,6 +196,6 @@ function toldOf({ answer }: FetchFound): Told {
     lastStableOffset: answer.lastStableOffset,
     logStart: answer.logStart,
     recordBytes: answer.records?.bytes ?? 0,
-    diverging: answer.diverging !== undefined,
+    redirects: answer.diverging !== undefined || answer.preferredReplica !== undefined,
   }
 }

@@ -44,8 +44,12 @@ export class StableRecords {
    */
   get readableEnd(): Offset | undefined {
     const end = this.lastStableOffset
-    if (end !== undefined) return end
-    const { log, producers } = this.#options
+    const { log, producers, index } = this.#options
+    if (end !== undefined) {
+      // A follower may lack the marker of a transaction that the producer state knows to have ended.
+      const open = log.role.kind === 'leader' ? undefined : index.firstOpenOffset
+      return open !== undefined && open < end ? open : end
+    }
     const isPlain = producers.failedWithoutTransactions && log.isSoleVoter
     return isPlain ? log.highWatermark : undefined
   }

@@ -207,6 +207,12 @@ export class ReplicatedLogDouble implements ReplicatedLog {
   }
 
   /** It is the only replica. */
+  followerEnd(): undefined {
+    return undefined
+  }
+
+  sendCommitsPromptly(): void {}
+
   needSnapshot(): boolean {
     return false
   }

@@ -60,6 +60,8 @@ export class SimCluster {
   readonly lostDirectories = new Map<number, string>()
   /** Configs of one node alone, from its next start on. */
   readonly configs = new Map<number, Readonly<Record<string, string>>>()
+  /** Racks, by node. */
+  readonly racks = new Map<number, string>()
   /** Levels of formats that a node takes itself to know, by node; where one is missing, this build's. */
   readonly levels = new Map<number, LevelRange>()
   /** Options that replace the usual ones of a host, from its next start on. `cluster: undefined` makes it standalone. */
@@ -136,6 +138,7 @@ export class SimCluster {
     const name = this.#nameOf(id)
     const lostDirectory = this.lostDirectories.get(id)
     const levels = this.levels.get(id)
+    const rack = this.racks.get(id)
     const seeds = this.#joined.get(id)
     const usual: ClusterOptions = {
       raft: this.raftAddress(id),
@@ -164,6 +167,7 @@ export class SimCluster {
         ...this.#config,
         ...this.configs.get(id),
       },
+      ...(rack === undefined ? {} : { rack }),
       ...(levels === undefined ? {} : { levels }),
       ...(this.#firstUser === undefined ? {} : { firstUser: this.#firstUser }),
       ...this.#bounds,
