@@ -1,8 +1,15 @@
 // Kafka's replication quotas (KIP-73), read from the metadata: two rates per broker, and per topic the replicas that they apply to.
+// A third rate applies to every new replica.
 
 import type { NodeId } from '../base/brand.ts'
 import type { MetadataView } from '../controller/metadata-view.ts'
 import { type ThrottleConfig, UNTHROTTLED } from '../replication/catch-up-throttle.ts'
+
+const RATES = {
+  leader: 'leader.replication.throttled.rate',
+  follower: 'follower.replication.throttled.rate',
+  reassignment: 'chronik.reassignment.max.bytes.per.second',
+} as const
 
 type Metadata = Pick<MetadataView, 'image' | 'brokerConfigs' | 'topicConfigs'>
 
@@ -13,10 +20,7 @@ export function throttleConfigOf(metadata: Metadata, self: NodeId): ThrottleConf
   const indexes: Indexes = new WeakMap()
   const names = (list: readonly string[], replica: string) => isListed(indexes, list, replica)
   return {
-    rate: (side) =>
-      side === 'leader'
-        ? metadata.brokerConfigs()['leader.replication.throttled.rate']
-        : metadata.brokerConfigs()['follower.replication.throttled.rate'],
+    rate: (side) => metadata.brokerConfigs()[RATES[side]],
     sidesOf: (log, follower) => {
       const dash = log.lastIndexOf('-')
       const topic = metadata.image.topicsById.get(log.slice(0, dash))

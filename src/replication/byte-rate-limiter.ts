@@ -1,4 +1,4 @@
-// A byte rate limit that may go into debt, since a record batch can't be split. The rate is read at each use, so a changed config
+// A token bucket that may go into debt, since a record batch can't be split. The rate is read at each use, so a changed config
 // applies at once.
 
 import type { Clock } from '../env/env.ts'
@@ -19,20 +19,17 @@ export class ByteRateLimiter {
     this.#refilledMs = clock.monotonicMs()
   }
 
-  /** Takes the bytes of one burst, at most `bytesMax`. Returns 0 while the bucket is in debt. */
-  take(bytesMax: number): number {
+  /** How many bytes may be sent now: one burst, or 0 while the bucket is in debt. */
+  available(): number {
     const nowMs = this.#clock.monotonicMs()
     const perMs = this.#bytesPerSecond() / 1000
     const burst = perMs * BURST_MS
     this.#tokens = Math.min(burst, this.#tokens + perMs * (nowMs - this.#refilledMs))
     this.#refilledMs = nowMs
-    if (this.#tokens < 0) return 0
-    const bytes = Math.min(bytesMax, Math.max(GRANT_BYTES_MIN, Math.floor(burst)))
-    this.#tokens -= bytes
-    return bytes
+    return this.#tokens < 0 ? 0 : Math.max(GRANT_BYTES_MIN, Math.floor(burst))
   }
 
-  /** Corrects a `take` by what was really used; a negative number is a refund. */
+  /** A negative number is a refund. */
   charge(bytes: number): void {
     this.#tokens -= bytes
   }

@@ -1,8 +1,8 @@
-// Limits what a node sends to replicas that are catching up. Three limits apply to each append:
+// Limits what a node sends to replicas that are catching up. These limits apply to each append:
 //
 // - a window of unacknowledged bytes per receiving node, which shrinks while producers write, because their records share the
 //   connection and the receiver's disk;
-// - `leader.replication.throttled.rate` of this node;
+// - `chronik.reassignment.max.bytes.per.second` and `leader.replication.throttled.rate` of this node;
 // - `follower.replication.throttled.rate` of the receiving node. Several leaders push to it, so it hands out credit by RPC.
 //
 // Groups that have to wait are served in FIFO order, one append each, so a small partition is not starved by a large one.
@@ -25,10 +25,12 @@ const CREDIT_BYTES_MAX = 8 << 20
 const CREDIT_LIFETIME_MS = 200
 const CREDIT_TIMEOUT_MS = 1_000
 
-/** Which of Kafka's two rates apply to a replica (`leader.` and `follower.replication.throttled.replicas`). */
+/** Which rates apply to a replica. Kafka's two follow `leader.` and `follower.replication.throttled.replicas`. */
 export interface ThrottledSides {
   readonly leader: boolean
   readonly follower: boolean
+  /** The replica is a learner. */
+  readonly reassignment?: boolean
 }
 
 export const UNTHROTTLED: ThrottledSides = { leader: false, follower: false }
@@ -79,6 +81,7 @@ export class CatchUpThrottle {
   hasProduced = false
   readonly #options: CatchUpThrottleOptions
   readonly #outgoing: ByteRateLimiter
+  readonly #toLearners: ByteRateLimiter
   readonly #incoming: ByteRateLimiter
   readonly #receivers = new Map<NodeId, Receiver>()
   /** The waiter that is being served, which may pass the queue once. */
@@ -92,10 +95,15 @@ export class CatchUpThrottle {
   constructor(options: CatchUpThrottleOptions) {
     this.#options = options
     this.#outgoing = new ByteRateLimiter(options.env.clock, () => this.config.rate('leader'))
+    this.#toLearners = new ByteRateLimiter(options.env.clock, () =>
+      this.config.rate('reassignment'),
+    )
     this.#incoming = new ByteRateLimiter(options.env.clock, () => this.config.rate('follower'))
     options.calls.handle(CallMethod.CATCH_UP_CREDIT, async (_, body) => {
       this.#incoming.charge(decodeByteCount(body))
-      return encodeByteCount(this.#incoming.take(CREDIT_BYTES_MAX))
+      const credit = Math.min(this.#incoming.available(), CREDIT_BYTES_MAX)
+      this.#incoming.charge(credit)
+      return encodeByteCount(credit)
     })
   }
 
@@ -137,8 +145,10 @@ export class CatchUpThrottle {
       if (receiver.creditBytes <= 0) return void this.#askForCredit(receiver)
       maxBytes = Math.min(maxBytes, receiver.creditBytes)
     }
-    if (sides.leader) maxBytes = this.#outgoing.take(maxBytes)
+    const limiters = this.#limitersOf(sides)
+    for (const limiter of limiters) maxBytes = Math.min(maxBytes, limiter.available())
     if (maxBytes === 0) return undefined
+    for (const limiter of limiters) limiter.charge(maxBytes)
     if (sides.follower) receiver.creditBytes -= maxBytes
     receiver.inFlightBytes += maxBytes
     return this.#track(receiver, sides, maxBytes)
@@ -148,7 +158,7 @@ export class CatchUpThrottle {
     let held = maxBytes
     let state: 'granted' | 'sent' | 'released' = 'granted'
     const settle = (bytes: number): void => {
-      if (sides.leader) this.#outgoing.charge(bytes - held)
+      for (const limiter of this.#limitersOf(sides)) limiter.charge(bytes - held)
       if (sides.follower) receiver.creditBytes -= bytes - held
       receiver.inFlightBytes += bytes - held
       this.#sentBytes += bytes
@@ -169,6 +179,10 @@ export class CatchUpThrottle {
         if (held > 0 && receiver.waiters.size > 0) this.#serveSoon()
       },
     }
+  }
+
+  #limitersOf({ leader, reassignment = false }: ThrottledSides): readonly ByteRateLimiter[] {
+    return [...(leader ? [this.#outgoing] : []), ...(reassignment ? [this.#toLearners] : [])]
   }
 
   #limits(): typeof IDLE {

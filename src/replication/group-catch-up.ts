@@ -49,7 +49,7 @@ export class GroupCatchUp {
     // Producers are waiting while the voters change.
     if (raft.changingVoters || followers.isCaughtUp(to, CAUGHT_UP_MS)) return undefined
     const sides = node.throttle.config.sidesOf(group, to)
-    if (followers.isLearner(to)) return sides
+    if (followers.isLearner(to)) return { ...sides, reassignment: true }
     if (!sides.leader && !sides.follower) return undefined
     // Producers would wait for the throttle if commits needed this voter.
     const isSpare = followers.voterSet.hasQuorum(

@@ -4,8 +4,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { asLeaderEpoch, asLogId, asOffset } from '../base/brand.ts'
+import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
+import { VoterSet } from '../base/voter-set.ts'
 import { ProtocolError } from '../protocol/errors.ts'
 import { Reader } from '../protocol/reader.ts'
 import { Writer } from '../protocol/writer.ts'
@@ -238,6 +239,64 @@ test('an install of a log that begins above its log start is sent as ever', () =
   const below = Buffer.from(INSTALL_ABOVE, 'hex')
   below.writeBigInt64BE(4n, 22)
   assert.throws(() => decoded(below), /a log from 4/)
+})
+
+/** As of feature level 12: epoch 1 without a configuration, 4 and 5 with 1,2 -> 1,3, and 6 with 1,3. */
+const STARTS_WITH_VOTERS =
+  '00000004' +
+  '00000001000000000000000000' +
+  '00000004000000000000000803' +
+  '020000000100016100000002000162020000000100016100000003000163' +
+  '00000005000000000000000801' +
+  '00000006000000000000000802' +
+  '020000000100016100000003000163'
+const APPEND_WITH_VOTERS =
+  '100007746f7069632d3000000006' +
+  '000000000000000000000000' +
+  '000000060000000000000008' +
+  '0000000000000000' +
+  '0100000002' +
+  STARTS_WITH_VOTERS
+const INSTALL_WITH_VOTERS =
+  '110007746f7069632d3000000006' +
+  '00000000000000040000000000000009' +
+  '000000060000000000000009' +
+  '0000000000000002' +
+  `${STARTS_WITH_VOTERS}00`
+
+test('appends and installs with configurations keep their bytes, and a malformed configuration is refused', () => {
+  const [a, b, c] = ['a', 'b', 'c'].map((directoryId, i) => ({
+    nodeId: asNodeId(i + 1),
+    directoryId,
+  }))
+  const joint = new VoterSet([a!, b!], [a!, c!])
+  const epochs = [
+    { epoch: 1, start: 0 },
+    { epoch: 4, start: 8, voters: joint },
+    { epoch: 5, start: 8, voters: joint },
+    { epoch: 6, start: 8, voters: joint.final },
+  ]
+  const append = {
+    ...{ kind: 'append', term: 6, prev: { epoch: 0, offset: 0 }, commit: { epoch: 6, offset: 8 } },
+    ...{ logStart: 0, probe: true, round: 2, starts: epochs, batches: [] },
+  }
+  const install = {
+    ...{ kind: 'install', term: 6, logStart: 4, begin: 9, keep: { epoch: 6, offset: 9 } },
+    ...{ tombstonesRemovedBelow: 2, epochs, snapshot: undefined },
+  }
+  for (const [hex, expected] of [
+    [APPEND_WITH_VOTERS, append],
+    [INSTALL_WITH_VOTERS, install],
+  ] as const) {
+    const { message: read } = decoded(Buffer.from(hex, 'hex'))
+    assert.deepEqual(read, expected)
+    assert.equal(Buffer.from(bytesOf(read)).toString('hex'), hex)
+  }
+  const changed = (from: string, to: string) => () =>
+    decoded(Buffer.from(APPEND_WITH_VOTERS.replace(from, to), 'hex'))
+  assert.throws(changed('00000002000162', '00000001000162'), /names a node twice/)
+  assert.throws(changed('0000000803', '0000000804'), /of form 4/)
+  assert.throws(changed('0000000803', '0000000801'), /without a first/)
 })
 
 test('a piece of a snapshot comes back, and one that is empty or too long is refused', () => {

@@ -215,6 +215,11 @@ export class MultiRaft implements GroupNode {
     if (this.store.suspect && term === 0 && !suspect) {
       stored.saveHardState({ term, votedFor: undefined, suspect: true })
     }
+    // Law R2: the core takes the hard state that it opens with as durable, and that of a tombstone is not yet.
+    if (stored.durableHardState.term < term) {
+      await stored.settled()
+      assert(!this.#closed, () => `${id} opened while its node closed`)
+    }
     stored.configure(config)
     const descriptor = decodeDescriptor(stored.descriptor) ?? spec.descriptor
     const own = descriptor.voters.find(({ nodeId }) => nodeId === this.nodeId)

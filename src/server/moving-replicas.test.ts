@@ -7,6 +7,7 @@ import { Coordinator } from '../client/coordinator.ts'
 import { commitOffsets, fetchCommitted, NO_MEMBER } from '../client/group-offsets.ts'
 import { Producer } from '../client/producer.ts'
 import { METADATA_LOG_ID, OFFSETS_TOPIC } from '../controller/metadata-image.ts'
+import { acceptAll, replaceDisks } from './testing/lost-disks.ts'
 import { Moves } from './testing/moves.ts'
 import { SimCluster } from './testing/sim-cluster.ts'
 import { SETTLED_MS, TieredWorld } from './testing/tiered-cluster.ts'
@@ -92,6 +93,12 @@ test('a throttled learner is outside the ISR, a cancellation deletes it, and a m
   const tookMs = await moves.finished()
   assert.ok(tookMs > 1_700 && tookMs < 2_000 / 0.7, `400 kB at 200 kB/s took ${tookMs} ms`)
   await moves.onlyOn('t', [2])
+
+  const everyTopic = { 'chronik.reassignment.max.bytes.per.second': '400000' }
+  await sim.settle(alterConfig(client, { type: 'broker', name: '' }, everyTopic))
+  await moves.begin('t', [1])
+  const backMs = await moves.finished()
+  assert.ok(backMs > 750 && backMs < 1_000 / 0.7, `400 kB at 400 kB/s took ${backMs} ms`)
   assert.equal((await values()).length, 40)
 })
 
@@ -141,4 +148,18 @@ test('a new replica of a tiered topic copies only what the bucket lacks, and hid
   await write(['d'], 'commit')
   await sim.pass(500)
   assert.deepEqual(await sim.settle(valuesOf(client, 't')), ['a', 'b', 'c', 'd'])
+})
+
+test('a moved partition that loses its only disk comes back with the recorded voters once the loss is accepted', async () => {
+  const { sim, moves, send, values } = await started(3)
+  await sim.create('t', { assignments: [[1]] })
+  await sim.settle(send('lost'))
+  await moves.move('t', [3])
+  await moves.onlyOn('t', [3])
+  await replaceDisks(sim, 3)
+  await sim.boot(3)
+  assert.equal(sim.leaderOf('t'), undefined)
+  assert.deepEqual([...new Set(await acceptAll(sim, 1))], ['t-0'])
+  await sim.until('node 3 leads', () => sim.leaderOf('t') === 3)
+  assert.deepEqual(await values(), [])
 })

@@ -14,6 +14,7 @@ import {
 } from '../../base/brand.ts'
 import { EpochTable, type EpochStart } from '../../base/epoch-table.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
+import type { VoterSet } from '../../base/voter-set.ts'
 import {
   batchBytesAt,
   batchesIn,
@@ -162,9 +163,9 @@ export class FakeLog implements StoredLog {
     this.hardState = state
   }
 
-  startEpoch(epoch: LeaderEpoch): void {
+  startEpoch(epoch: LeaderEpoch, voters?: VoterSet): void {
     this.#tell(`start epoch ${epoch}`)
-    this.epochs.add({ epoch, start: this.end.offset })
+    this.epochs.add({ epoch, start: this.end.offset, ...(voters && { voters }) })
     this.end = { epoch, offset: this.end.offset }
   }
 
