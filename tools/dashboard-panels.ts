@@ -187,6 +187,42 @@ const replication: Row = {
   ],
 }
 
+const ofCluster = (metric: string, legend: string): Query => ({
+  expr: `max(${metric}{job="$job"})`,
+  legend,
+})
+
+const scaling: Row = {
+  title: 'Scaling',
+  panels: [
+    chart(
+      'Nodes',
+      'short',
+      'The members of the cluster, and those that are being removed.',
+      ofCluster('chronik_nodes', 'members'),
+      ofCluster('chronik_nodes_leaving', 'leaving'),
+    ),
+    chart(
+      'Moving partitions',
+      'short',
+      'Reassignments that are running or queued.',
+      ofCluster('chronik_reassignments', 'partitions'),
+    ),
+    chart(
+      'Left to copy',
+      'bytes',
+      'What new replicas still have to receive.',
+      ofCluster('chronik_reassignment_remaining_bytes', 'bytes'),
+    ),
+    chart(
+      'Longest stall of a move',
+      's',
+      'An alert fires after 15 minutes.',
+      ofCluster('chronik_reassignment_stalled_seconds', 'stalled'),
+    ),
+  ],
+}
+
 const disk: Row = {
   title: 'Disk',
   panels: [
@@ -362,6 +398,7 @@ export const rows: readonly Row[] = [
   traffic,
   latency,
   replication,
+  scaling,
   disk,
   clients,
   transactions,

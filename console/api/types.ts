@@ -9,6 +9,7 @@ type Answer<Name extends keyof Operations> = AnswerOf<Operations[Name]>
 export type ClusterStatus = Answer<'cluster'>
 export type NodeStatus = ClusterStatus['nodes'][number]
 export type PartitionTotals = ClusterStatus['partitions']
+export type Reassignments = Answer<'reassignments'>
 
 /** Of a node that is down there are no counters. */
 export type NodeStats = Answer<'stats'>['nodes'][number]

@@ -29,6 +29,12 @@ export function NodeCard(props: { readonly node: NodeStatus; readonly cluster: C
       </header>
       <div class="role">
         {controls && <span class="badge">controller</span>}
+        {!controls && cluster.nodes.some(({ role }) => role === 'learner') && (
+          <span class="badge">metadata {node.role}</span>
+        )}
+        {node.leaving === true && (
+          <span class="badge behind">leaving, {many(node.replicas, 'replica')} left</span>
+        )}
         {node.behind > 0 && (
           <span class="badge behind">{many(node.behind, 'replica')} out of sync</span>
         )}
@@ -37,7 +43,9 @@ export function NodeCard(props: { readonly node: NodeStatus; readonly cluster: C
       </div>
       <Share part={node.leaders} of={cluster.partitions.total} />
       {node.up && stats !== undefined && <Figures stats={stats} cpu={cpu} />}
-      {!node.up && <p class="quiet">Restart it; its replicas catch up automatically.</p>}
+      {!node.up && node.leaving !== true && (
+        <p class="quiet">Restart it; its replicas catch up automatically.</p>
+      )}
     </article>
   )
 }

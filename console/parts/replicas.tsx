@@ -2,12 +2,17 @@
 
 import type { PartitionDetail } from '../api/types.ts'
 
+function stateOf({ leader, isr, reassignment }: PartitionDetail, nodeId: number): string {
+  if (nodeId === leader) return 'leader'
+  if (reassignment !== undefined && !reassignment.voters.includes(nodeId)) return 'being added'
+  return isr.includes(nodeId) ? 'in sync' : 'out of sync'
+}
+
 export function Replicas({ of }: { readonly of: PartitionDetail }) {
   return (
     <span class="replicas">
       {of.replicas.map((nodeId) => {
-        const state =
-          nodeId === of.leader ? 'leader' : of.isr.includes(nodeId) ? 'in sync' : 'out of sync'
+        const state = stateOf(of, nodeId)
         return (
           <span
             key={nodeId}

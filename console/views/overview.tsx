@@ -7,6 +7,7 @@ import { useCell } from '../live/use-cell.ts'
 import { EventList } from '../parts/event-list.tsx'
 import { NodeCard } from '../parts/node-card.tsx'
 import { Page, Panel } from '../parts/page.tsx'
+import { Reassignments } from '../parts/reassignments.tsx'
 import { Empty, Problem } from '../parts/state.tsx'
 import { Traffic } from '../parts/traffic.tsx'
 import { many } from '../words/format.ts'
@@ -38,11 +39,15 @@ export function Overview() {
           <NodeCard key={node.nodeId} node={node} cluster={cluster} />
         ))}
       </div>
+      {connection !== 'lost' && isChanging(cluster) && <Reassignments />}
       <Traffic nodes={cluster.nodes.map(({ nodeId }) => nodeId)} />
       <Latest />
     </Page>
   )
 }
+
+const isChanging = ({ partitions, nodes }: ClusterStatus): boolean =>
+  partitions.reassigning !== undefined || nodes.some(({ leaving }) => leaving === true)
 
 function State({ cluster }: { readonly cluster: ClusterStatus }) {
   const { mood, headline, detail } = verdictOf(cluster)

@@ -87,3 +87,18 @@ test('troubles say why, and what follows', () => {
   const [both = ''] = troublesOf(cluster([true, false, false], { underReplicated: 3 }))
   assert.match(both, /node 2 and node 3 are down/)
 })
+
+test('only metadata voters count towards the quorum', () => {
+  const withLearners = (up: readonly boolean[]): ClusterStatus => {
+    const status = cluster(up)
+    const nodes = status.nodes.map(
+      (node) => ({ ...node, role: node.nodeId <= 3 ? 'voter' : 'learner' }) as const,
+    )
+    return { ...status, nodes }
+  }
+  assert.match(verdictOf(withLearners([true, true, false, false])).detail, /^Writes are accepted/)
+  assert.match(
+    verdictOf(withLearners([true, false, false, true, true])).detail,
+    /no quorum.* 2 of its voters \(node 1, 2, 3\) are up/,
+  )
+})

@@ -13,9 +13,21 @@ export interface Verdict {
 
 export function verdictOf({ nodes, partitions, controller, spareNodes }: ClusterStatus): Verdict {
   const up = nodes.filter((node) => node.up).length
-  const majority = Math.floor(nodes.length / 2) + 1
+  const voters = nodes.filter(({ role }) => role !== 'learner')
+  const votersUp = voters.filter((node) => node.up).length
+  const majority = Math.floor(voters.length / 2) + 1
   const headline = nodes.length === 1 ? 'The node is up' : `${up} of ${nodes.length} nodes are up`
-  if (up < majority) {
+  if (votersUp < majority && voters.length < nodes.length) {
+    const ids = voters.map(({ nodeId }) => nodeId).join(', ')
+    return {
+      mood: 'bad',
+      headline,
+      detail:
+        'The metadata has no quorum, so there is no controller. ' +
+        `It recovers automatically when ${majority} of its voters (node ${ids}) ${majority === 1 ? 'is' : 'are'} up.`,
+    }
+  }
+  if (votersUp < majority) {
     return {
       mood: 'bad',
       headline: `Only ${up} of ${nodes.length} nodes ${up === 1 ? 'is' : 'are'} up`,
@@ -38,14 +50,17 @@ export function verdictOf({ nodes, partitions, controller, spareNodes }: Cluster
       detail: 'A controller election is in progress.',
     }
   }
-  return { headline, ...outlook(nodes.length, up, { majority, spare: spareNodes }) }
+  return {
+    headline,
+    ...outlook(nodes.length, up, { spareVoters: votersUp - majority, spare: spareNodes }),
+  }
 }
 
 /** While writes go on: what more failures would do. `spare`: how many more nodes may fail. */
 function outlook(
   total: number,
   up: number,
-  { majority, spare }: { readonly majority: number; readonly spare: number },
+  { spareVoters, spare }: { readonly spareVoters: number; readonly spare: number },
 ): Pick<Verdict, 'mood' | 'detail'> {
   if (total === 1) {
     return {
@@ -56,7 +71,7 @@ function outlook(
   }
   if (spare === 0) {
     // With enough nodes for another failure, it is a topic that has too few replicas for one.
-    const what = up > majority ? 'would stop writes to some topics' : 'would stop them'
+    const what = spareVoters > 0 ? 'would stop writes to some topics' : 'would stop them'
     return { mood: 'warn', detail: `Writes are accepted. One more node failure ${what}.` }
   }
   const all = up === total
@@ -69,7 +84,7 @@ function outlook(
 }
 
 /** What is not as it should be, most pressing first; each says why, or what follows. */
-export function troublesOf({ nodes, partitions }: ClusterStatus): string[] {
+export function troublesOf({ nodes, partitions, joining }: ClusterStatus): string[] {
   const { underMinInSync, underReplicated } = partitions
   const down = nodes.filter((node) => !node.up)
   const draining = nodes.filter((node) => node.draining)
@@ -89,6 +104,11 @@ export function troublesOf({ nodes, partitions }: ClusterStatus): string[] {
     troubles.push(
       `Node ${listed(draining)} drained: ${lead} no partitions until the drain is undone.`,
     )
+  }
+  const leaving = nodes.filter((node) => node.leaving === true)
+  if (leaving.length > 0) troubles.push(`Node ${listed(leaving)} being removed.`)
+  for (const nodeId of joining ?? []) {
+    troubles.push(`Node ${nodeId} is joining: it is catching up with the metadata.`)
   }
   return troubles
 }

@@ -40,6 +40,27 @@ tests:
               description: Only 1 of the nodes respond, which is not a majority. Partitions without a majority of their replicas accept no records.
               runbook: docs/alerts.md#chronikquorumlost
 
+  - name: stuck reassignment, stuck removal
+    interval: 1m
+    input_series:
+      # A long move that advances now and then.
+      - { series: 'chronik_reassignment_stalled_seconds{job="chronik", instance="a"}', values: 0+60x10 0+60x10 }
+      - { series: 'chronik_reassignment_stalled_seconds{job="chronik-ill", instance="a"}', values: 0+60x21 }
+      - { series: 'chronik_nodes_leaving{job="chronik", instance="a"}', values: 1x21 }
+      - { series: 'chronik_reassignments{job="chronik", instance="a"}', values: 5x21 }
+      - { series: 'chronik_reassignments{job="chronik", instance="b"}', values: 0x21 }
+      - { series: 'chronik_nodes_leaving{job="chronik-idle-ill", instance="a"}', values: 1x21 }
+      - { series: 'chronik_reassignments{job="chronik-idle-ill", instance="a"}', values: 0x21 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 14m
+        exp_samples: []
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="ChronikReassignmentStuck", job="chronik-ill"}', value: 1 }
+          - { labels: '{alertname="ChronikRemovalStuck", job="chronik-idle-ill"}', value: 1 }
+
   - name: no controller
     interval: 15s
     input_series:

@@ -97,6 +97,24 @@ groups:
             clients.
           runbook: docs/alerts.md#chronikleadershipflapping
 
+      - alert: ChronikReassignmentStuck
+        expr: max by (job) (chronik_reassignment_stalled_seconds) > 900
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }}: a partition reassignment is stuck"
+          description: >-
+            A reassignment has not advanced for 15 minutes. "chronik cluster reassignments" shows which one, and why.
+          runbook: docs/alerts.md#chronikreassignmentstuck
+
+      - alert: ChronikRemovalStuck
+        expr: max by (job) (chronik_nodes_leaving) > 0 and max by (job) (chronik_reassignments) == 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }}: the removal of a node is stuck"
+          description: For 15 minutes, a node has been leaving the cluster while no partition was moving.
+          runbook: docs/alerts.md#chronikreassignmentstuck
+
   - name: chronik-disk
     rules:
       - alert: ChronikDiskFull

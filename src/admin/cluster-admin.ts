@@ -1,8 +1,12 @@
 // What operators may ask of a cluster and tell it to do, as the node implements it. The HTTP API (`api/`) is one way to it;
 // nothing here knows about HTTP.
 
+import type { ScalingAdmin } from './scaling/scaling-admin.ts'
+
 /** The cluster as the asked node sees it; every call answers from memory. */
 export interface ClusterAdmin {
+  /** Reassignments, balancing and the removal of nodes. Unlike the rest, it asks other nodes. */
+  readonly scaling: ScalingAdmin
   view(): ClusterOverview
   topics(): Iterable<string>
   topic(name: string): TopicView | undefined
@@ -54,6 +58,8 @@ export interface ClusterOverview {
     readonly epoch: number
   }
   readonly nodes: readonly NodeView[]
+  /** Nodes that were admitted and are still catching up with the metadata. Only while there are any. */
+  readonly joining?: readonly number[]
   /** Nodes of version 0.1 don't say it. */
   readonly level?: LevelView
   /** Only while there are any. */
@@ -88,6 +94,10 @@ export interface NodeView {
   /** Of Chronik; null: not known, or 0.1, which does not say it. */
   readonly version?: string | null
   readonly draining: boolean
+  /** Its part in the metadata log. Absent from versions in which every node is a voter. */
+  readonly role?: 'voter' | 'learner'
+  /** It is being removed. Absent: it is not. */
+  readonly leaving?: boolean
   /** All that it and the asked node send each other; absent: it is that node, or they are not connected. */
   readonly encrypted?: boolean
   /** Why the asked node does not reach it, in words for people; absent: it does, or is that node. */
@@ -122,8 +132,14 @@ export interface PartitionView {
   /** Null: none is known. */
   readonly leader: number | null
   readonly leaderEpoch: number
-  /** The preferred leader first. */
+  /** The preferred leader first. During a reassignment: the target, then the replicas that are being removed. */
   readonly replicas: readonly number[]
+  /** Only during a reassignment. */
+  readonly reassignment?: {
+    /** The replicas that count towards a majority. */
+    readonly voters: readonly number[]
+    readonly target: readonly number[]
+  }
   readonly isr: readonly number[]
   /** How many have to be in sync for `acks=all`: never more than there are. */
   readonly minInSync: number
@@ -132,6 +148,14 @@ export interface PartitionView {
   /** The end of that replica's log, exclusive. */
   readonly logEnd: number | null
 }
+
+/** A new replica that is still catching up is no voter, so it makes no partition under-replicated. */
+export const votingReplicas = (
+  partition: Pick<PartitionView, 'replicas' | 'reassignment'>,
+): readonly number[] => partition.reassignment?.voters ?? partition.replicas
+
+export const isUnderReplicated = (partition: PartitionView): boolean =>
+  votingReplicas(partition).some((nodeId) => !partition.isr.includes(nodeId))
 
 export interface TransferRequest {
   readonly topic: string
@@ -177,6 +201,13 @@ export type AdminErrorCode =
   | 'TARGET_UNFIT'
   /** A node is down, or runs a version that does not know the next formats. */
   | 'UPGRADE_BLOCKED'
+  /** A node is down or leaving, or a partition is offline. */
+  | 'BALANCE_BLOCKED'
+  /** A partition would end with fewer replicas, has no majority, or would not fit on a disk. */
+  | 'REMOVAL_BLOCKED'
+  | 'INVALID_REPLICA_ASSIGNMENT'
+  /** The active feature level does not have it. */
+  | 'UNSUPPORTED_VERSION'
   /** The asked node can't do it itself and does not pass it on. */
   | 'NOT_LEADER'
   /** Nobody leads: there is no majority. */

@@ -1,9 +1,17 @@
 // What the cluster's state comes to: how many partitions are in which trouble, who leads how many; and the list of
 // partitions, page by page.
 
+import { majorityOf } from '../base/voter-set.ts'
 import type { Timers } from '../env/env.ts'
 import { Turns } from '../env/turns.ts'
-import type { ClusterAdmin, ClusterOverview, NodeView, PartitionView } from './cluster-admin.ts'
+import {
+  type ClusterAdmin,
+  type ClusterOverview,
+  isUnderReplicated,
+  type NodeView,
+  type PartitionView,
+  votingReplicas,
+} from './cluster-admin.ts'
 import { firstNames } from './names.ts'
 
 export interface ClusterStatus extends Omit<ClusterOverview, 'nodes'> {
@@ -17,19 +25,21 @@ export interface NodeStatus extends NodeView {
   /** Partitions that it leads, and of which it holds a replica. */
   readonly leaders: number
   readonly replicas: number
-  /** Of these replicas, those that are not in sync. */
+  /** Of these replicas, the voters that are not in sync. */
   readonly behind: number
 }
 
 export interface PartitionTotals {
   readonly topics: number
   readonly total: number
-  /** Some replica is not in sync. */
+  /** Some voter is not in sync. */
   readonly underReplicated: number
   /** Fewer are in sync than `acks=all` asks for. */
   readonly underMinInSync: number
   /** Nobody leads: neither reads nor writes. */
   readonly offline: number
+  /** Only while there are any. */
+  readonly reassigning?: number
 }
 
 export interface PartitionRow extends PartitionView {
@@ -59,7 +69,9 @@ export async function statusOf(admin: ClusterAdmin, timers: Timers): Promise<Clu
   const view = admin.view()
   const up = new Set(view.nodes.filter((node) => node.up).map(({ nodeId }) => nodeId))
   const turns = new Turns(timers)
-  let spareNodes = up.size - majorityOf(view.nodes.length)
+  const voters = view.nodes.filter(({ role }) => role !== 'learner').map(({ nodeId }) => nodeId)
+  let spareNodes = spareVoters(voters, up)
+  let reassigning = 0
   const add = (to: Map<number, number>, nodeId: number): void => {
     to.set(nodeId, (to.get(nodeId) ?? 0) + 1)
   }
@@ -67,12 +79,13 @@ export async function statusOf(admin: ClusterAdmin, timers: Timers): Promise<Clu
     counts.topics++
     for await (const partition of turns.each(admin.eachPartition(topic))) {
       counts.total++
-      if (partition.isr.length < partition.replicas.length) counts.underReplicated++
+      if (isUnderReplicated(partition)) counts.underReplicated++
+      if (partition.reassignment !== undefined) reassigning++
       if (partition.isr.length < partition.minInSync) counts.underMinInSync++
       if (partition.leader === null) counts.offline++
       else add(leaders, partition.leader)
-      for (const nodeId of partition.replicas) {
-        add(replicas, nodeId)
+      for (const nodeId of partition.replicas) add(replicas, nodeId)
+      for (const nodeId of votingReplicas(partition)) {
         if (!partition.isr.includes(nodeId)) add(behind, nodeId)
       }
       spareNodes = Math.min(spareNodes, spareReplicas(partition, up))
@@ -86,20 +99,18 @@ export async function statusOf(admin: ClusterAdmin, timers: Timers): Promise<Clu
       replicas: replicas.get(node.nodeId) ?? 0,
       behind: behind.get(node.nodeId) ?? 0,
     }))
-  return { ...view, nodes, partitions: counts, spareNodes: Math.max(0, spareNodes) }
+  const partitions = reassigning === 0 ? counts : { ...counts, reassigning }
+  return { ...view, nodes, partitions, spareNodes: Math.max(0, spareNodes) }
 }
 
 /** How many replicas may go before writes are refused: for want of a majority, or by `min.insync.replicas`. */
-function spareReplicas(
-  { replicas, isr, minInSync }: PartitionView,
-  up: ReadonlySet<number>,
-): number {
-  const there = replicas.reduce((count, nodeId) => count + (up.has(nodeId) ? 1 : 0), 0)
-  return Math.min(there - majorityOf(replicas.length), isr.length - minInSync)
+function spareReplicas(partition: PartitionView, up: ReadonlySet<number>): number {
+  const { isr, minInSync } = partition
+  return Math.min(spareVoters(votingReplicas(partition), up), isr.length - minInSync)
 }
 
-function majorityOf(voters: number): number {
-  return Math.floor(voters / 2) + 1
+function spareVoters(voters: readonly number[], up: ReadonlySet<number>): number {
+  return voters.filter((nodeId) => up.has(nodeId)).length - majorityOf(voters.length)
 }
 
 /** In the order of topic names (by code unit), then of partitions. */

@@ -5,6 +5,7 @@ import type { AdminError, AdminResult, TransferDone } from './cluster-admin.ts'
 import { asNodeId, type LogId, type NodeId } from '../base/brand.ts'
 import type { MetadataView } from '../controller/metadata-view.ts'
 import { logIdOf, type PartitionImage, type TopicImage } from '../controller/metadata-image.ts'
+import { membershipOf, nodeIdsOf } from '../controller/reassignment/membership.ts'
 import type { Clock, Timers } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { Leader, LogHost } from '../replicated/replicated-log.ts'
@@ -40,8 +41,9 @@ export class ClusterLeaderMoves implements LeaderMoves {
       return failed('NO_LEADER', `${name} has no leader: a majority of its replicas is unavailable`)
     }
     if (wanted === leader.nodeId) return done(leader)
-    if (partition.replicas.length === 1) return MOVES_ALONE.transfer(topic, partition, wanted)
-    const to = wanted === undefined ? this.#choose(id, partition, leader) : asNodeId(wanted)
+    const voters = nodeIdsOf(membershipOf(partition).voters)
+    if (voters.length === 1) return MOVES_ALONE.transfer(topic, partition, wanted)
+    const to = wanted === undefined ? this.#choose(id, voters, leader) : asNodeId(wanted)
     if (to === undefined) {
       return failed('TARGET_UNFIT', `no other replica of ${name} is up and in sync`)
     }
@@ -84,7 +86,7 @@ export class ClusterLeaderMoves implements LeaderMoves {
   }
 
   /** The preferred replica, or where it leads already the first other one that can take over. */
-  #choose(id: LogId, { replicas }: PartitionImage, leader: Leader): NodeId | undefined {
+  #choose(id: LogId, replicas: readonly NodeId[], leader: Leader): NodeId | undefined {
     const { host, controller } = this.#parts
     const [preferred] = replicas
     if (preferred !== leader.nodeId) return preferred

@@ -32,8 +32,11 @@ import {
   type PartitionImage,
   type TopicImage,
 } from '../controller/metadata-image.ts'
+import { isLeaving } from '../controller/members/member-image.ts'
+import { membershipOf, nodeIdsOf } from '../controller/reassignment/membership.ts'
 import type { Timers } from '../env/env.ts'
 import { Turns } from '../env/turns.ts'
+import type { ScalingAdmin } from './scaling/scaling-admin.ts'
 import { upgradeCluster } from './upgrade.ts'
 
 /** What this node knows of a node beside its registration. */
@@ -64,19 +67,26 @@ export interface ClusterAdminParts {
   readonly moves: LeaderMoves
   readonly suspects: () => SuspectsView | undefined
   readonly buildOf: BuildOf
+  /** Of both sets while they change. */
+  readonly metadataVoters: () => readonly NodeId[]
+  readonly scaling: ScalingAdmin
 }
 
 export class NodeClusterAdmin implements ClusterAdmin {
+  readonly scaling: ScalingAdmin
   readonly #parts: ClusterAdminParts
 
   constructor(parts: ClusterAdminParts) {
+    this.scaling = parts.scaling
     this.#parts = parts
   }
 
   view(): AdminView {
     const { nodeId, metadata, controllerEpoch, facts } = this.#parts
     const suspects = this.#parts.suspects()
-    const { clusterId, brokers } = metadata.image
+    const { clusterId, brokers, members } = metadata.image
+    const voters = this.#parts.metadataVoters()
+    const joining = [...members.keys()].filter((id) => !brokers.has(String(id)))
     return {
       clusterId,
       nodeId,
@@ -85,8 +95,11 @@ export class NodeClusterAdmin implements ClusterAdmin {
         nodeId: broker.nodeId,
         rack: broker.rack,
         kafka: addressesOf(broker),
+        role: voters.includes(broker.nodeId) ? 'voter' : 'learner',
+        ...(isLeaving(metadata.image, broker.nodeId) ? { leaving: true } : {}),
         ...facts(broker.nodeId),
       })),
+      ...(joining.length === 0 ? {} : { joining }),
       level: { inForce: levelOf(metadata.image), known: metadata.knownLevels.max },
       ...(suspects === undefined ? {} : { suspects }),
     }
@@ -134,7 +147,8 @@ export class NodeClusterAdmin implements ClusterAdmin {
     const config = metadata.topicConfigs(topic)
     for (let index = from; index < topic.partitions.length; index++) {
       const partition = topic.partitions[index]!
-      yield this.#viewOf(topic, partition, minInSyncOf(config, partition.replicas.length))
+      const voters = partition.membership?.voters ?? partition.replicas
+      yield this.#viewOf(topic, partition, minInSyncOf(config, voters.length))
     }
   }
 
@@ -147,6 +161,7 @@ export class NodeClusterAdmin implements ClusterAdmin {
       leader: leadership.leaderId < 0 ? null : leadership.leaderId,
       leaderEpoch: leadership.leaderEpoch,
       replicas: partition.replicas,
+      ...reassignmentOf(partition),
       isr: cluster.inSyncReplicas(topic, partition),
       minInSync,
       highWatermark: log?.highWatermark ?? null,
@@ -166,8 +181,12 @@ export class NodeClusterAdmin implements ClusterAdmin {
       return failed('UNKNOWN_TOPIC_OR_PARTITION', what)
     }
     const { to } = request
-    if (to === undefined || partition.replicas.some((id) => id === to)) {
+    if (to === undefined || membershipOf(partition).voters.some(({ nodeId }) => nodeId === to)) {
       return moves.transfer(topic, partition, to)
+    }
+    if (partition.replicas.some((id) => id === to)) {
+      const name = `${topic.name}-${partition.index}`
+      return failed('TARGET_UNFIT', `the replica of ${name} on node ${to} is still catching up`)
     }
     if (!this.#exists(to)) return this.#unknownNode(to)
     return failed(
@@ -255,6 +274,12 @@ function failed(
   message: string,
 ): Promise<AdminResult<never>> {
   return Promise.resolve({ ok: false, error: { code, message } })
+}
+
+function reassignmentOf({ membership }: PartitionImage): Pick<PartitionView, 'reassignment'> {
+  if (membership?.reassignment === undefined) return {}
+  const { voters, reassignment } = membership
+  return { reassignment: { voters: nodeIdsOf(voters), target: nodeIdsOf(reassignment.target) } }
 }
 
 function addressesOf({ listeners }: BrokerImage): Record<string, string> {

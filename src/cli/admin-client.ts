@@ -3,11 +3,11 @@
 import type { Command } from 'commander'
 import type { AnswerOf } from '../admin/api/operation.ts'
 import type { clusterOperations } from '../admin/api/operations/cluster.ts'
-import { CLUSTER_PATH } from '../admin/api-path.ts'
+import { API_PATH, CLUSTER_PATH } from '../admin/api-path.ts'
 import type { ApiErrorCode } from '../admin/errors.ts'
 import type { ClusterStatus, PartitionPage, PartitionRow } from '../admin/cluster-status.ts'
 import type { AcceptedLosses, Losses, LossRequest } from '../admin/loss-admin.ts'
-import { hostPort } from '../base/hosts.ts'
+import { hostPort, isLoopback } from '../base/hosts.ts'
 import { NetError } from '../env/network.ts'
 import type { HttpAnswer, HttpCall } from '../env/node/http-client.ts'
 import {
@@ -36,10 +36,10 @@ export class NobodyAnswers extends Failure {}
 
 export type CallHttp = (address: Address, call: HttpCall) => Promise<HttpAnswer>
 
-export interface AdminWorld extends Pick<
-  DataWorld,
-  'environment' | 'env' | 'output' | 'readFile' | 'say'
-> {
+export interface AdminWorld
+  extends
+    Pick<DataWorld, 'environment' | 'env' | 'output' | 'readFile' | 'say'>,
+    Partial<Pick<DataWorld, 'ask' | 'progress'>> {
   readonly workingDirectory: string
   readonly readSecret: SecretReader
   readonly callHttp: CallHttp
@@ -91,6 +91,19 @@ type Outcome =
   | { readonly kind: 'answer'; readonly value: unknown }
   | { readonly kind: 'error'; readonly error: ErrorBody }
   | { readonly kind: 'silent'; readonly error: NetError }
+
+type Query = Readonly<Record<string, string | number | undefined>>
+
+type ChangeVerb =
+  | 'transfer-leader'
+  | 'drain'
+  | 'upgrade'
+  | 'check-tiers'
+  | 'claim-tiers'
+  | 'reassign'
+  | 'cancel-reassignments'
+  | 'balance'
+  | 'remove'
 
 export class AdminClient {
   readonly #world: AdminWorld
@@ -163,30 +176,59 @@ export class AdminClient {
     return this.#ask<AcceptedLosses>('POST', '/accept-loss', request)
   }
 
+  /** A GET below `/cluster` for which the node asks other nodes, so it gets the whole timeout. */
+  query<T>(name: 'reassignments' | 'balance' | 'removal', fields: Query): Promise<T> {
+    const pairs = Object.entries(fields).flatMap(([key, value]) =>
+      value === undefined ? [] : `${key}=${encodeURIComponent(value)}`,
+    )
+    return this.#ask<T>('GET', `/${name}?${pairs.join('&')}`, undefined, { isSlow: true })
+  }
+
+  /** Sets a dynamic broker config for all nodes; null resets it. */
+  async setConfig(name: string, value: string | null): Promise<void> {
+    if (this.#addresses.length > 1) await this.status()
+    const body = value === null ? { unset: [name] } : { set: { [name]: value } }
+    await this.#ask('PATCH', '/configs', body, { base: API_PATH })
+  }
+
+  /** From now on, the other nodes are asked too when no given address responds. */
+  addFallbacks({ nodes, nodeId: asked }: ClusterStatus): void {
+    const isLocal = isLoopback(this.#addresses[0]!.host)
+    const others = nodes
+      .flatMap(({ nodeId, http }) =>
+        nodeId === asked || http === null ? [] : parseAddress(http, `node ${nodeId}`),
+      )
+      // The loopback address of a remote node leads to something else from here.
+      .filter(({ host }) => isLocal || !isLoopback(host))
+    this.#addresses = [...this.#addresses, ...others]
+  }
+
   /** Also asks the node that an answer names as the one that can do it. */
-  async change<T>(
-    verb: 'transfer-leader' | 'drain' | 'upgrade' | 'check-tiers' | 'claim-tiers',
-    body: unknown,
-  ): Promise<T> {
+  async change<T>(verb: ChangeVerb, body: unknown): Promise<T> {
     // Finds one that answers, so that a change is not sent to one that does not and may carry it out later.
     if (this.#addresses.length > 1) await this.status()
     return this.#ask<T>('POST', `/${verb}`, body)
   }
 
   /** Fails with Failure. An address that answers is asked first from then on. */
-  async #ask<T>(method: HttpCall['method'], path: string, body?: unknown): Promise<T> {
+  async #ask<T>(
+    method: HttpCall['method'],
+    path: string,
+    body?: unknown,
+    { base = CLUSTER_PATH, isSlow = false } = {},
+  ): Promise<T> {
     const left = [...this.#addresses]
     const errors = new Map<string, Error | ErrorBody>()
     for (let address = left.shift(); address !== undefined; address = left.shift()) {
       if (errors.has(hostPort(address))) continue
-      const hasty = method === 'GET' && left.length > 0
-      const outcome = await this.#askOne(address, { method, path, body, hasty })
+      const hasty = method === 'GET' && left.length > 0 && !isSlow
+      const outcome = await this.#askOne(address, { method, base, path, body, hasty })
       if (outcome.kind === 'answer') {
         const first = address
         this.#addresses = [first, ...this.#addresses.filter((other) => other !== first)]
         return outcome.value as T
       }
-      // A node of version 0.1 has no such route.
+      // A node of an earlier version has no such route.
       const isOlder =
         NEW_PATHS.some((one) => path.startsWith(one)) &&
         outcome.kind === 'error' &&
@@ -206,20 +248,21 @@ export class AdminClient {
     address: Address,
     asked: {
       readonly method: HttpCall['method']
+      readonly base?: string
       readonly path: string
       readonly body?: unknown
       /** There are others to ask. */
       readonly hasty?: boolean
     },
   ): Promise<Outcome> {
-    const { method, path, body, hasty = false } = asked
+    const { method, base = CLUSTER_PATH, path, body, hasty = false } = asked
     const { check, checkSecrets, ...entry } = this.#entry
     check(address)
     if (path.startsWith(`${METADATA_PATH}?secrets=true`)) checkSecrets(address)
     try {
       const answer = await this.#world.callHttp(address, {
         method,
-        path: `${CLUSTER_PATH}${path}`,
+        path: `${base}${path}`,
         ...entry,
         timeoutMs: hasty ? Math.min(HASTY_MS, this.#timeoutMs) : this.#timeoutMs,
         ...(body === undefined ? {} : { body }),
@@ -251,7 +294,14 @@ export class AdminClient {
 }
 
 const METADATA_PATH = '/metadata'
-const NEW_PATHS: readonly string[] = ['/upgrade', METADATA_PATH]
+const NEW_PATHS: readonly string[] = [
+  '/upgrade',
+  METADATA_PATH,
+  '/reassign',
+  '/cancel-reassignments',
+  '/balance',
+  '/remov',
+]
 const OLDER_NODE = 'that node runs an older version; upgrade it first'
 
 /** Another node may know, or be able to do, what this one does not. */

@@ -5,6 +5,13 @@ export function plural(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
 
+/** `45 s`, `12 min`, `3 h 20 min` */
+export function timeLeftText(seconds: number): string {
+  if (seconds < 90) return `${Math.ceil(seconds)} s`
+  const minutes = Math.round(seconds / 60)
+  return minutes < 90 ? `${minutes} min` : `${Math.floor(minutes / 60)} h ${minutes % 60} min`
+}
+
 /** `17 bytes`, `4.2 kB`, `1.3 GB` */
 export function bytesText(bytes: number): string {
   if (bytes < 1000) return plural(bytes, 'byte')

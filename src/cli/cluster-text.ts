@@ -11,6 +11,7 @@ export function clusterText(status: ClusterStatus): string {
     ['controller', leader === null ? 'unknown' : `node ${leader}, epoch ${epoch}`],
     ['partitions', totalsText(status.partitions)],
     ...(status.level === undefined ? [] : [['formats', levelText(status.level)]]),
+    ...changeRows(status),
     ...encryptionRow(status.nodes),
     ...troubleRows(status.nodes),
     ['seen by', `node ${status.nodeId}`],
@@ -19,7 +20,7 @@ export function clusterText(status: ClusterStatus): string {
   return [
     ...head.map(([label = '', value = '']) => `${label.padEnd(12)}${value}`),
     '',
-    textTable(NODE_HEAD, status.nodes.map(nodeRow)),
+    nodeTable(status.nodes),
   ].join('\n')
 }
 
@@ -33,6 +34,15 @@ function totalsText(totals: ClusterStatus['partitions']): string {
   const state =
     totals.total === 0 ? '' : some.length === 0 ? ', all in sync' : `: ${some.join(', ')}`
   return `${totals.total} in ${plural(totals.topics, 'topic')}${state}`
+}
+
+function changeRows({ partitions, joining }: ClusterStatus): string[][] {
+  const { reassigning } = partitions
+  const moving = `${plural(reassigning ?? 0, 'partition')}, see "chronik cluster reassignments"`
+  return [
+    ...(reassigning === undefined ? [] : [['moving', moving]]),
+    ...(joining === undefined ? [] : [['joining', `node ${joining.join(', ')}`]]),
+  ]
 }
 
 function levelText({ inForce, known }: NonNullable<ClusterStatus['level']>): string {
@@ -64,12 +74,25 @@ function suspectsText({ replicas, stuck }: NonNullable<ClusterStatus['suspects']
 
 const NODE_HEAD = ['node', 'state', 'leads', 'replicas', 'rack', 'kafka', 'raft', 'http', 'version']
 
+/** The roles are shown only if they differ. */
+function nodeTable(nodes: readonly NodeStatus[]): string {
+  if (nodes.every(({ role }) => role !== 'learner')) return textTable(NODE_HEAD, nodes.map(nodeRow))
+  const rows = nodes.map((node) => [...nodeRow(node), node.role ?? 'voter'])
+  return textTable([...NODE_HEAD, 'metadata'], rows)
+}
+
+function stateOf({ up, leaving, draining, leaders }: NodeStatus): string {
+  if (leaving === true) return up ? 'leaving' : 'down, leaving'
+  if (!up) return 'down'
+  if (!draining) return 'up'
+  return leaders === 0 ? 'drained' : 'draining'
+}
+
 function nodeRow(node: NodeStatus): Cell[] {
-  const state = node.up ? (node.draining ? 'draining' : 'up') : 'down'
   const kafka = Object.values(node.kafka).join(' ')
   return [
     node.nodeId,
-    node.draining && node.up && node.leaders === 0 ? 'drained' : state,
+    stateOf(node),
     node.leaders,
     node.replicas,
     node.rack ?? '-',
@@ -99,7 +122,9 @@ export function partitionsText(rows: readonly PartitionRow[]): string {
       row.partition,
       row.leader ?? 'none',
       row.leaderEpoch,
-      row.replicas.join(','),
+      row.reassignment === undefined
+        ? row.replicas.join(',')
+        : `${row.reassignment.voters.join(',')} -> ${row.reassignment.target.join(',')}`,
       row.isr.join(','),
       row.highWatermark ?? '-',
       row.logEnd ?? '-',

@@ -45,6 +45,8 @@ export const CallMethod = {
   CATCH_UP_CREDIT: 21,
   /** To a learner's node: verify this range in tiered storage (`replication/remote-starts.ts`). From `Level.MEMBERSHIP`. */
   VERIFY_REMOTE: 22,
+  /** Free disk space, and the sizes of replicas (`admin/scaling/cluster-probe.ts`). */
+  DISK_USAGE: 23,
 } as const
 
 /** What a build says that it answers: all methods up to here. */

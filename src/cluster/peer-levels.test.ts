@@ -34,7 +34,7 @@ class Asker {
 }
 
 /** One tagged field, of two bytes: builds that do not know it pass over it. */
-const LAST_CALL = `010002${'0013'}`
+const LAST_CALL = `010002${'0017'}`
 
 const fails = (message: string) => () => Promise.reject(new CallError(message))
 
@@ -56,7 +56,7 @@ test('a build says its levels and its version', async () => {
     levels: { min: 1, max: 2 },
     version: '0.2.0',
     knownSinceMs,
-    lastCall: CallMethod.VERIFY_REMOTE,
+    lastCall: CallMethod.DISK_USAGE,
   })
 })
 

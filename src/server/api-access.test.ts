@@ -59,6 +59,8 @@ const BODIES: Partial<Record<OperationName, object>> = {
   transferLeader: { topic: 'open', partition: 0 },
   drain: { node: 1 },
   upgrade: {},
+  reassign: { topic: 'open', partition: 0, replicas: [1] },
+  removeNode: { node: 1 },
   checkTiers: {},
   claimTiers: {},
   acceptLoss: { dryRun: true },

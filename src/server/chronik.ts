@@ -29,6 +29,7 @@ import { joinCluster } from './members/join.ts'
 import { identify } from './members/node-identity.ts'
 import { IdentityChanged } from './members/removal-watch.ts'
 import { clusterAdmin } from './open-admin.ts'
+import { openScaling } from './open-scaling.ts'
 import { type Known, openMetadata } from './open-metadata.ts'
 import { openReplication } from './replication.ts'
 import { MOVES_ALONE } from '../admin/node-cluster-admin.ts'
@@ -268,6 +269,7 @@ async function startParts(
     ...{ timers: env.timers, cluster: node.cluster, share: broker.share },
     partitions: broker.partitions,
   })
+  const scaling = openScaling({ ...shared, dataDir, node, log, closing })
   await broker.open()
   known.broker.resolve(broker)
   const cleaner = objects?.serve(broker)
@@ -286,7 +288,17 @@ async function startParts(
   closing.add('suspects', () => suspects.close())
   broker.serve()
   const moves = isCluster ? new ClusterLeaderMoves({ env, host, controller }) : MOVES_ALONE
-  const admin = clusterAdmin({ env, nodeId, node, suspects, controller, broker, log, moves })
+  const admin = clusterAdmin({
+    env,
+    nodeId,
+    node,
+    suspects,
+    controller,
+    broker,
+    log,
+    moves,
+    scaling,
+  })
   const parts = { env, nodeId, dataDir, admin, losses, controller, broker, host, metrics, events }
   const own = await ownClients({ env, nodeId, broker, cluster: node.cluster })
   const served = { ...parts, calls, listeners: bound, own, cleaner }

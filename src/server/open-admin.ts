@@ -1,6 +1,7 @@
 // Builds the operator's view of the cluster from this node's parts.
 
 import { type LeaderMoves, NodeClusterAdmin, type PeerFacts } from '../admin/node-cluster-admin.ts'
+import type { ScalingAdmin } from '../admin/scaling/scaling-admin.ts'
 import type { NodeId } from '../base/brand.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { Suspects } from '../broker/suspects.ts'
@@ -18,8 +19,9 @@ export function clusterAdmin(parts: {
   readonly broker: Broker
   readonly log: ReplicatedLog
   readonly moves: LeaderMoves
+  readonly scaling: ScalingAdmin
 }): NodeClusterAdmin {
-  const { env, nodeId, node, suspects, controller, broker, log, moves } = parts
+  const { env, nodeId, node, suspects, controller, broker, log, moves, scaling } = parts
   return new NodeClusterAdmin({
     timers: env.timers,
     nodeId,
@@ -29,6 +31,8 @@ export function clusterAdmin(parts: {
     controllerEpoch: () => log.role.epoch,
     facts: (of) => factsOf(of, { nodeId, node, controller }),
     moves,
+    scaling,
+    metadataVoters: () => log.voters,
     suspects: () => suspects.view(),
     buildOf: (peer) => node.cluster.buildOf(peer),
   })

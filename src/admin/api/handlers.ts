@@ -6,6 +6,7 @@ import { clusterHandlers } from './handlers/cluster.ts'
 import { configHandlers } from './handlers/configs.ts'
 import { groupHandlers } from './handlers/groups.ts'
 import { recordHandlers } from './handlers/records.ts'
+import { scalingHandlers } from './handlers/scaling.ts'
 import { securityHandlers } from './handlers/security.ts'
 import { sessionHandlers } from './handlers/session.ts'
 import { tierHandlers } from './handlers/tiers.ts'
@@ -18,6 +19,7 @@ import { type Operations, operations } from './operations.ts'
 
 export const handlers: Handlers<Operations> = {
   ...clusterHandlers,
+  ...scalingHandlers,
   ...tierHandlers,
   ...topicHandlers,
   ...recordHandlers,

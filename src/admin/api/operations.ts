@@ -6,6 +6,7 @@ import { descriptionOperations } from './operations/description.ts'
 import { configOperations } from './operations/configs.ts'
 import { groupOperations } from './operations/groups.ts'
 import { recordOperations } from './operations/records.ts'
+import { scalingOperations } from './operations/scaling.ts'
 import { securityOperations } from './operations/security.ts'
 import { sessionOperations } from './operations/session.ts'
 import { topicOperations } from './operations/topics.ts'
@@ -15,6 +16,7 @@ import { watchOperations } from './operations/watch.ts'
 
 export const operations = {
   ...clusterOperations,
+  ...scalingOperations,
   ...tierOperations,
   ...topicOperations,
   ...recordOperations,

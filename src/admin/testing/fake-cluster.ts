@@ -1,5 +1,6 @@
 // A cluster that does what operators tell it, in memory: for tests of what stands before it.
 
+import assert from 'node:assert/strict'
 import type {
   AdminError,
   AdminResult,
@@ -17,6 +18,7 @@ import type {
   TransferRequest,
   UpgradeDone,
 } from '../cluster-admin.ts'
+import type { ScalingAdmin } from '../scaling/scaling-admin.ts'
 
 export class FakeCluster implements ClusterAdmin {
   readonly asked: string[] = []
@@ -29,6 +31,10 @@ export class FakeCluster implements ClusterAdmin {
   readonly tiers = new Map<string, TierView>()
   readonly nodes: NodeView[] = [1, 2, 3].map(fakeNode)
   readonly #topics = new Map<string, PartitionView[]>()
+
+  get scaling(): ScalingAdmin {
+    return assert.fail('the test asks for something that moves partitions')
+  }
 
   addTopic(name: string, ...partitions: readonly Partial<PartitionView>[]): this {
     this.#topics.set(

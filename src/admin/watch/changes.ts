@@ -47,6 +47,8 @@ function say(log: Logger, change: MetadataChange): void {
       })
     }
   }
+  if (change.brokersChanged) sayMembers(log, change)
+  sayReassignments(log, change)
   if (change.drainingChanged) {
     for (const node of image.draining) {
       if (!before.draining.has(node))
@@ -57,6 +59,29 @@ function say(log: Logger, change: MetadataChange): void {
         log.info('the drain of a node was undone', { event: 'node', node })
     }
   }
+}
+
+function sayMembers(log: Logger, { before, image }: MetadataChange): void {
+  for (const [node, { leaving }] of image.members) {
+    const old = before.members.get(node)
+    // A founder becomes a member by registering as a broker.
+    if (old === undefined && !image.brokers.has(String(node))) {
+      log.info('a node joined the cluster', { event: 'node', node })
+    } else if (old !== undefined && old.leaving !== leaving) {
+      const message = leaving ? 'a node is being removed' : 'the removal of a node was cancelled'
+      log.info(message, { event: 'node', node })
+    }
+  }
+  for (const node of before.members.keys()) {
+    if (!image.members.has(node)) log.info('a node was removed', { event: 'node', node })
+  }
+}
+
+/** Only the first and the last, since a plan may move tens of thousands of partitions. */
+function sayReassignments(log: Logger, { before, image }: MetadataChange): void {
+  const [was, is] = [before.reassignments.size > 0, image.reassignments.size > 0]
+  if (is && !was) log.info('partitions are being reassigned', { event: 'node' })
+  if (was && !is) log.info('all reassignments have ended', { event: 'node' })
 }
 
 function sayTopic(log: Logger, old: TopicImage, topic: TopicImage): void {

@@ -6,6 +6,7 @@ import type { Broker } from '../../broker/broker.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
 import type { NodeId } from '../../base/brand.ts'
 import type { MetadataView } from '../../controller/metadata-view.ts'
+import { nodeIdsOf } from '../../controller/reassignment/membership.ts'
 import type { Env, LogFields, Timer } from '../../env/env.ts'
 import type { Partition } from '../../partition/partition.ts'
 import type { LogHost } from '../../replicated/replicated-log.ts'
@@ -110,11 +111,12 @@ class Happenings {
     if (partition.isLeader) {
       const { epoch } = partition.role
       if (epoch !== before.epoch) found.taken.push(partition)
-      const missing = this.#missing(partition)
+      const voters = this.#votersOf(partition)
+      const missing = this.#missing(partition, voters)
       for (const node of missing)
         if (!before.missing.includes(node)) add(found.fellOut, node, partition)
       for (const node of before.missing)
-        if (!missing.includes(node)) add(found.cameBack, node, partition)
+        if (!missing.includes(node) && voters.includes(node)) add(found.cameBack, node, partition)
       if (before.leaderless > 1) found.ledAgain.push(partition)
       return { epoch, missing, leaderless: 0 }
     }
@@ -126,11 +128,16 @@ class Happenings {
     return { epoch: -1, missing: NOBODY, leaderless }
   }
 
-  #missing({ log, topicId, index }: Partition): readonly NodeId[] {
-    const { host, controller } = this.#options
-    const replicas = controller.image.topicsById.get(topicId)?.partitions[index]?.replicas
-    if (replicas === undefined) return NOBODY
-    const inSync = host.inSync(log.id, replicas)
+  /** During a reassignment, only the voters that stay: the others leave the ISR, or have not joined it yet, as intended. */
+  #votersOf({ topicId, index }: Partition): readonly NodeId[] {
+    const partition = this.#options.controller.image.topicsById.get(topicId)?.partitions[index]
+    if (partition?.membership?.reassignment === undefined) return partition?.replicas ?? NOBODY
+    const target = nodeIdsOf(partition.membership.reassignment.target)
+    return nodeIdsOf(partition.membership.voters).filter((id) => target.includes(id))
+  }
+
+  #missing({ log }: Partition, replicas: readonly NodeId[]): readonly NodeId[] {
+    const inSync = this.#options.host.inSync(log.id, replicas)
     return inSync.length === replicas.length
       ? NOBODY
       : replicas.filter((id) => !inSync.includes(id))

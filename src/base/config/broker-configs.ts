@@ -15,6 +15,7 @@ import {
   longConfig,
   stringConfig,
 } from './definition.ts'
+import { balanceConfigs } from './balance-configs.ts'
 import { encryptionConfigs } from './encryption-configs.ts'
 import { loginConfigs } from './login-configs.ts'
 import { objectStoreConfigs } from './object-store-configs.ts'
@@ -367,6 +368,7 @@ export const brokerConfigs = {
   ...shareGroupConfigs,
   ...sharePartitionConfigs,
   ...schemaRegistryConfigs,
+  ...balanceConfigs,
   'chronik.groups.max': intConfig({
     default: 20_000,
     min: 1,

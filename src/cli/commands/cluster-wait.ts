@@ -24,6 +24,7 @@ const POLL_MS = 500
 
 const helpEnd = `
 Exits with 0 when every node is up, a controller is elected, and every partition has a leader and a full ISR.
+It does not wait for reassignments; "chronik cluster reassignments --wait" does.
 On timeout, it reports what is missing and exits with 1.`
 
 export function wait(world: () => AdminWorld): Command {

@@ -1,4 +1,4 @@
-// `chronik cluster`: looks at a cluster and moves its leaderships, over HTTP.
+// `chronik cluster`: looks at a cluster, moves its leaderships and partitions, and removes nodes, over HTTP.
 
 import { Command } from 'commander'
 import type { DrainAccepted, TransferDone } from '../../admin/cluster-admin.ts'
@@ -12,6 +12,9 @@ import { Failure } from '../../base/failure.ts'
 import { realAdminWorld } from '../real-admin-world.ts'
 import { suggested } from '../suggestion.ts'
 import { acceptLoss } from './cluster-accept-loss.ts'
+import { balance } from './cluster-balance.ts'
+import { reassign, reassignments } from './cluster-reassign.ts'
+import { remove } from './cluster-remove.ts'
 import { upgrade } from './cluster-upgrade.ts'
 import { wait } from './cluster-wait.ts'
 
@@ -20,11 +23,15 @@ type World = () => AdminWorld
 export function command(world: World = realAdminWorld): Command {
   return new Command('cluster')
     .description(
-      'Shows cluster status, moves partition leadership, and supports rolling restarts and upgrades.',
+      'Shows cluster status, moves partitions and their leadership, removes nodes, and supports rolling restarts and upgrades.',
     )
     .addCommand(status(world))
     .addCommand(transferLeader(world))
     .addCommand(drain(world))
+    .addCommand(balance(world))
+    .addCommand(reassign(world))
+    .addCommand(reassignments(world))
+    .addCommand(remove(world))
     .addCommand(wait(world))
     .addCommand(upgrade(world))
     .addCommand(acceptLoss(world))

@@ -22,6 +22,7 @@ import { textTable } from '../text-table.ts'
 import { describeCommand } from './topic-describe.ts'
 import { withTarget } from '../kafka-spellings.ts'
 import { suggested } from '../suggestion.ts'
+import { changeReplicationFactor } from './topic-replication.ts'
 import { trim } from './topic-trim.ts'
 
 interface CreateOptions extends AccessOptions {
@@ -37,6 +38,9 @@ interface ListOptions extends AccessOptions {
 }
 
 interface AlterOptions extends AccessOptions {
+  readonly replicationFactor?: string
+  /** commander's name for --no-wait. */
+  readonly wait: boolean
   readonly partitions?: string
   readonly config?: readonly string[]
   readonly resetConfig?: readonly string[]
@@ -140,22 +144,33 @@ function remove(world: () => DataWorld): Command {
 
 function alter(world: () => DataWorld): Command {
   return withAccess(withTarget(new Command('alter'), 'topic'))
-    .description('Adds partitions to a topic, or changes its configs.')
+    .description('Adds partitions to a topic, or changes its replication factor or its configs.')
     .option('-p, --partitions <number>', 'the new total number of partitions')
+    .option('-r, --replication-factor <number>', 'the new number of replicas of each partition')
+    .option('--no-wait', 'do not wait for the replicas to be added or removed')
     .option('-c, --config <name=value>', 'set a topic config; may be repeated', collect)
     .option('--reset-config <name>', 'reset a config to its default; may be repeated', collect)
     .addHelpText(
       'after',
-      '\nAdding partitions changes which partition a key maps to.\n\nExample:\n' +
+      '\nAdding partitions changes which partition a key maps to.\n\nExamples:\n  chronik topic alter orders --replication-factor 3\n' +
         '  chronik topic alter orders --config retention.ms=86400000 --reset-config max.message.bytes',
     )
     .action(async (name: string, given: AlterOptions) => {
-      const { partitions, config = [], resetConfig = [] } = given
-      if (partitions === undefined && config.length + resetConfig.length === 0) {
-        throw usage('nothing to change; give --partitions, --config or --reset-config')
+      const { partitions, replicationFactor, config = [], resetConfig = [] } = given
+      if (
+        (partitions ?? replicationFactor) === undefined &&
+        config.length + resetConfig.length === 0
+      ) {
+        throw usage(
+          'nothing to change; give --partitions, --replication-factor, --config or --reset-config',
+        )
       }
       const count =
         partitions === undefined ? undefined : wholeNumber(partitions, '--partitions', 1)
+      const factor =
+        replicationFactor === undefined
+          ? undefined
+          : wholeNumber(replicationFactor, '--replication-factor', 1)
       const changes: Record<string, string | null> = Object.fromEntries([
         ...config.map((text) => assignment(text, '--config')),
         ...resetConfig.map((key): [string, null] => [key, null]),
@@ -164,6 +179,9 @@ function alter(world: () => DataWorld): Command {
       await withCluster(here, given, async (cluster) => {
         if (Object.keys(changes).length > 0)
           await alterConfig(cluster, { type: 'topic', name }, changes)
+        if (factor !== undefined) {
+          await changeReplicationFactor(here, cluster, { topic: name, factor, wait: given.wait })
+        }
         if (count !== undefined) await growTopic(cluster, name, count)
       })
       here.say(`altered ${name}`)

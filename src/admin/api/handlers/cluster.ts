@@ -80,7 +80,7 @@ function afterOf(text: string | undefined): PageRequest['after'] {
   return { topic: match[1] ?? '', partition: Number(match[2]) }
 }
 
-function valueOf<T>(result: AdminResult<T>): T {
+export function valueOf<T>(result: AdminResult<T>): T {
   if (result.ok) return result.value
   const { code, message, nodeId } = result.error
   throw new ApiError(code, message, nodeId === undefined ? {} : { more: { node: nodeId } })

@@ -36,6 +36,8 @@ before(async () => {
     controllerEpoch: () => 1,
     facts: notAsked,
     moves: { transfer: notAsked, setDraining: notAsked },
+    metadataVoters: () => [],
+    scaling: undefined as never,
     suspects: () => undefined,
     buildOf: () => undefined,
   })

@@ -9,7 +9,7 @@ import {
 import { keyOf } from '../../../client/partition-offsets.ts'
 import { internalTopicSpec } from '../../../controller/internal-topics.ts'
 import { Turns } from '../../../env/turns.ts'
-import type { PartitionView, TierView } from '../../cluster-admin.ts'
+import { isUnderReplicated, type PartitionView, type TierView } from '../../cluster-admin.ts'
 import { AclOperation, AclResource, CLUSTER_NAME } from '../../../security/rights.ts'
 import { ApiError } from '../../errors.ts'
 import { notAllowed } from '../access.ts'
@@ -209,7 +209,7 @@ async function describe(
     const partition = detailed(name, view, { told, tier: admin.tierOf(name, view.partition) })
     tieredBytes += partition.tier?.bytes ?? 0
     partitions.push(partition)
-    if (view.isr.length < view.replicas.length) counts.underReplicated++
+    if (isUnderReplicated(view)) counts.underReplicated++
     if (view.leader === null) counts.offline++
     // Null where one of them is not known: a sum that lacks something would look like a loss.
     bytes = bytes === null || partition.bytes === null ? null : bytes + partition.bytes
@@ -224,7 +224,8 @@ async function describe(
     id: topic.id,
     internal: topic.internal,
     partitions: partitions.length,
-    replicationFactor: partitions[0]?.replicas.length ?? 0,
+    replicationFactor:
+      (partitions[0]?.reassignment?.target ?? partitions[0]?.replicas)?.length ?? 0,
     bytes,
     records,
     tieredBytes,

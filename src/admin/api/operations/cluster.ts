@@ -12,7 +12,19 @@ export const partition = z.strictObject({
   partition: index(),
   leader: about('The node id of the leader; null if no leader is known.', z.nullable(index())),
   leaderEpoch: z.int(),
-  replicas: about('Node ids, the preferred leader first.', z.array(index())),
+  replicas: about(
+    'Node ids, the preferred leader first. During a reassignment: the target, then the replicas that are being removed.',
+    z.array(index()),
+  ),
+  reassignment: about(
+    'Absent unless the partition is being reassigned.',
+    z.optional(
+      z.strictObject({
+        voters: about('The replicas that count towards a majority.', z.array(index())),
+        target: z.array(index()),
+      }),
+    ),
+  ),
   isr: about('The in-sync replicas.', z.array(index())),
   minInSync: about(
     'The ISR size that `acks=all` requires: `min.insync.replicas`, or the replication factor if that is lower.',
@@ -46,6 +58,14 @@ const node = named(
       'Whether the node is being drained, so that partition leadership moves away from it.',
       z.boolean(),
     ),
+    role: about(
+      'Whether the node votes on the metadata or only follows it; absent from versions in which every node is a voter.',
+      z.optional(z.enum(['voter', 'learner'])),
+    ),
+    leaving: about(
+      'True while the node is being removed; otherwise absent.',
+      z.optional(z.boolean()),
+    ),
     encrypted: about(
       'Whether all traffic between this node and the responding node uses TLS; absent for the responding node itself, and ' +
         'if the two are not connected.',
@@ -75,6 +95,10 @@ const clusterStatus = {
     epoch: z.int(),
   }),
   nodes: z.array(node),
+  joining: about(
+    'The ids of nodes that were admitted and are still catching up with the metadata; absent if there are none.',
+    z.optional(z.array(index())),
+  ),
   level: about(
     'The feature level: the version of the storage and wire formats. The feature level is raised after all nodes have been upgraded.',
     z.optional(
@@ -103,9 +127,16 @@ const clusterStatus = {
   partitions: z.strictObject({
     topics: whole(),
     total: whole(),
-    underReplicated: about('Partitions with a replica outside the ISR.', whole()),
+    underReplicated: about(
+      'Partitions with a replica outside the ISR, not counting new replicas of a reassignment.',
+      whole(),
+    ),
     underMinInSync: about('Partitions whose ISR is too small for `acks=all`.', whole()),
     offline: about('Partitions without a leader, which serve neither reads nor writes.', whole()),
+    reassigning: about(
+      'Partitions that are being reassigned; absent if there are none.',
+      z.optional(whole()),
+    ),
   }),
   spareNodes: about(
     'How many more nodes, whichever they are, can fail while every partition stays writable.',

@@ -1,0 +1,54 @@
+// Reassignments, balancing and the removal of nodes. Lists name only the topics that the caller may describe; totals count all.
+
+import { ApiError } from '../../errors.ts'
+import { type Handlers, withScanSlot } from '../here.ts'
+import type { May } from '../operation.ts'
+import type { scalingOperations } from '../operations/scaling.ts'
+import { mayDescribeTopic } from '../visible.ts'
+import { valueOf } from './cluster.ts'
+
+export const scalingHandlers: Handlers<typeof scalingOperations> = {
+  reassignments: async ({ query: { topic, limit } }, { admin: { scaling } }, may) => {
+    const { progress, moves } = await scaling.reassignments()
+    const wanted = topic === undefined ? moves : moves.filter((move) => move.topic === topic)
+    return listed({ progress, moves: wanted }, may, limit)
+  },
+
+  reassign: async ({ body }, { admin: { scaling } }) => valueOf(await scaling.reassign(body)),
+
+  cancelReassignments: async ({ body: { topic, partition } }, { admin: { scaling } }) => {
+    if (topic === undefined && partition !== undefined) {
+      throw new ApiError('BAD_REQUEST', '"partition" needs "topic"')
+    }
+    return valueOf(await scaling.cancelReassignments({ topic, partition }))
+  },
+
+  balancePlan: async ({ query: { limit } }, here, may) => {
+    const plan = await withScanSlot(here, () => here.admin.scaling.balance({ execute: false }))
+    return listed(valueOf(plan), may, limit)
+  },
+
+  balance: async ({ body: { limit } }, here, may) => {
+    const plan = await withScanSlot(here, () => here.admin.scaling.balance({ execute: true }))
+    return listed(valueOf(plan), may, limit)
+  },
+
+  removal: async ({ query: { node, waitMs, limit } }, { admin: { scaling } }, may) =>
+    listed(valueOf(await scaling.removal(node, { waitMs })), may, limit),
+
+  removeNode: async ({ body: { node, undo } }, { admin: { scaling } }) =>
+    valueOf(await (undo ? scaling.keepNode(node) : scaling.removeNode(node))),
+}
+
+function listed<Answer extends { readonly moves: readonly { readonly topic: string }[] }>(
+  answer: Answer,
+  may: May,
+  limit: number,
+): Answer {
+  const moves: Answer['moves'][number][] = []
+  for (const move of answer.moves) {
+    if (moves.length === limit) break
+    if (mayDescribeTopic(may, move.topic)) moves.push(move)
+  }
+  return { ...answer, moves }
+}

@@ -1,0 +1,233 @@
+// Moving partitions between nodes: reassignments, balancing, and the removal of a node.
+
+import * as z from 'zod/mini'
+import { AclOperation } from '../../../security/rights.ts'
+import { about, index, named, text, whole } from '../fields.ts'
+import type { Operation } from '../operation.ts'
+
+export const MOVES_LISTED_MAX = 100_000
+const NODES_MAX = 64
+
+const nodeIds = (description: string) => about(description, z.array(index()))
+const limit = () =>
+  about(
+    'The maximum number of partitions to list; default 500. The totals count all of them.',
+    z._default(whole(0, MOVES_LISTED_MAX), 500),
+  )
+
+const move = () => ({
+  topic: z.string(),
+  partition: index(),
+  replicas: nodeIds('The replicas before the move, the preferred leader first.'),
+  target: nodeIds('The replicas after the move, the preferred leader first.'),
+  bytes: about('The bytes to copy, over all new replicas.', whole()),
+})
+
+const reassignment = named(
+  'Reassignment',
+  z.strictObject({
+    ...move(),
+    bytesCopied: whole(),
+    state: about(
+      '`queued`: it waits for other moves. `copying`: a new replica is catching up. `switching`: the voters are changing. ' +
+        '`blocked`: it cannot continue; see `obstacle`.',
+      z.enum(['queued', 'copying', 'switching', 'blocked']),
+    ),
+    obstacle: z.nullable(z.string()),
+    startedMs: about('When it was requested, in milliseconds since 1970.', whole()),
+    secondsRemaining: about('An estimate; null unless it is copying.', z.nullable(whole())),
+  }),
+)
+
+const progress = named(
+  'ReassignmentProgress',
+  z.strictObject({
+    partitions: about('How many partitions are being reassigned.', whole()),
+    blocked: about('How many of them cannot continue.', whole()),
+    obstacle: about('Why one of the blocked ones cannot continue.', z.nullable(z.string())),
+    bytesRemaining: whole(),
+    bytesPerSecond: whole(),
+    secondsRemaining: about('An estimate; null while there is none.', z.nullable(whole())),
+    throttle: about(
+      '`chronik.reassignment.max.bytes.per.second`; null if there is no limit.',
+      z.nullable(whole()),
+    ),
+  }),
+)
+
+const load = named(
+  'NodeLoad',
+  z.strictObject({
+    replicas: whole(),
+    leaders: about('The number of partitions whose preferred leader the node is.', whole()),
+    bytes: whole(),
+  }),
+)
+
+const balancePlan = named(
+  'BalancePlan',
+  z.strictObject({
+    partitions: about(
+      'How many partitions the plan changes; 0 if the cluster is balanced.',
+      whole(),
+    ),
+    copies: about('How many new replicas the plan creates.', whole()),
+    bytes: about('The bytes to copy.', whole()),
+    nodes: z.array(
+      z.strictObject({ nodeId: index(), rack: z.nullable(z.string()), before: load, after: load }),
+    ),
+    moves: z.array(
+      z.strictObject({
+        ...move(),
+        reason: about(
+          'The goal that the move serves. A move for `leaders` only reorders the replicas.',
+          z.enum(['machines', 'racks', 'replicas', 'bytes', 'leaders']),
+        ),
+      }),
+    ),
+    notes: about('Why a node gets no replicas.', z.array(z.string())),
+  }),
+)
+
+const removal = named(
+  'Removal',
+  z.strictObject({
+    clusterId: z.string(),
+    node: index(),
+    state: about(
+      '`leaving`: its replicas are moving away. `removed`: it can be switched off.',
+      z.enum(['member', 'leaving', 'removed']),
+    ),
+    up: z.boolean(),
+    metadataVoter: about('Whether the node votes on the metadata.', z.boolean()),
+    replicas: about('How many replicas the node holds.', whole()),
+    bytes: about('Of a member: the bytes that its removal would copy.', whole()),
+    moves: about(
+      'Of a member: the moves that its removal would start.',
+      z.array(z.strictObject(move())),
+    ),
+    obstacles: about(
+      'Why the node cannot be removed, or why its removal cannot finish.',
+      z.array(z.string()),
+    ),
+    progress,
+  }),
+)
+
+const FAILURES = ['UNSUPPORTED_VERSION', 'NO_LEADER', 'TIMED_OUT'] as const
+
+export const scalingOperations = {
+  reassignments: {
+    method: 'GET',
+    path: '/cluster/reassignments',
+    quota: 'request',
+    needs: { request: AclOperation.describe },
+    subject: 'Cluster',
+    summary: 'Lists the partitions that are being reassigned, with their progress',
+    details:
+      'Blocked moves come first, and queued ones last. A change of the metadata voters is listed as `__cluster_metadata`.',
+    query: z.strictObject({
+      topic: about('Lists only the partitions of this topic.', z.optional(text())),
+      limit: limit(),
+    }),
+    answer: z.strictObject({ progress, moves: z.array(reassignment) }),
+  },
+  reassign: {
+    method: 'POST',
+    path: '/cluster/reassign',
+    quota: 'request',
+    audit: { action: 'partitions.reassign', input: ['topic', 'partition', 'replicas'] },
+    needs: { request: AclOperation.alter },
+    subject: 'Cluster',
+    summary: 'Reassigns a partition to other nodes',
+    details: 'The node responds when the target is recorded; the replicas move afterwards.',
+    body: z.strictObject({
+      topic: text(),
+      partition: index(),
+      replicas: about(
+        'The target, the preferred leader first.',
+        z.array(index()).check(z.minLength(1), z.maxLength(NODES_MAX)),
+      ),
+    }),
+    answer: z.strictObject({ replicas: nodeIds('The replicas before the move.') }),
+    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_REPLICA_ASSIGNMENT', ...FAILURES],
+  },
+  cancelReassignments: {
+    method: 'POST',
+    path: '/cluster/cancel-reassignments',
+    quota: 'request',
+    audit: { action: 'partitions.reassign', input: ['topic', 'partition'] },
+    needs: { request: AclOperation.alter },
+    subject: 'Cluster',
+    summary: 'Cancels reassignments, so that the partitions return to their original replicas',
+    body: z.strictObject({
+      topic: about('Default: all topics.', z.optional(text())),
+      partition: about('Default: all partitions of the topic.', z.optional(index())),
+    }),
+    answer: z.strictObject({ cancelled: whole() }),
+    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_REPLICA_ASSIGNMENT', ...FAILURES],
+  },
+  balancePlan: {
+    method: 'GET',
+    path: '/cluster/balance',
+    quota: 'request',
+    needs: { request: AclOperation.describe },
+    subject: 'Cluster',
+    summary: 'Plans the moves that would balance racks, replicas, bytes and preferred leaders',
+    query: z.strictObject({ limit: limit() }),
+    answer: balancePlan,
+    errors: ['BALANCE_BLOCKED', 'NO_LEADER'],
+  },
+  balance: {
+    method: 'POST',
+    path: '/cluster/balance',
+    quota: 'request',
+    audit: { action: 'cluster.balance' },
+    needs: { request: AclOperation.alter },
+    subject: 'Cluster',
+    summary: 'Balances the cluster',
+    details:
+      'The node makes a plan, starts its moves and responds with it. The request is safe to repeat.',
+    body: z.strictObject({ limit: limit() }),
+    answer: balancePlan,
+    errors: ['BALANCE_BLOCKED', 'INVALID_REPLICA_ASSIGNMENT', ...FAILURES],
+  },
+  removal: {
+    method: 'GET',
+    path: '/cluster/removal',
+    quota: 'request',
+    needs: { request: AclOperation.describe },
+    subject: 'Cluster',
+    summary: 'Shows what the removal of a node would move, or how far it is',
+    query: z.strictObject({
+      node: index(),
+      waitMs: about(
+        'While the node is leaving, waits up to this long for its removal before responding.',
+        z._default(whole(0, 5_000), 0),
+      ),
+      limit: limit(),
+    }),
+    answer: removal,
+    errors: ['UNKNOWN_NODE', 'NO_LEADER'],
+  },
+  removeNode: {
+    method: 'POST',
+    path: '/cluster/remove',
+    quota: 'request',
+    audit: { action: 'node.remove', input: ['node', 'undo'] },
+    needs: { request: AclOperation.alter },
+    subject: 'Cluster',
+    summary: 'Starts the removal of a node, or cancels it',
+    details:
+      'The controller moves the replicas of a leaving node away, and then removes the node permanently. The request is safe to repeat.',
+    body: z.strictObject({
+      node: index(),
+      undo: about(
+        'Keeps the node, and cancels the moves away from it. Replicas that have moved stay where they are.',
+        z._default(z.boolean(), false),
+      ),
+    }),
+    answer: z.strictObject({ state: z.enum(['member', 'leaving', 'removed']) }),
+    errors: ['UNKNOWN_NODE', 'REMOVAL_BLOCKED', ...FAILURES],
+  },
+} as const satisfies Readonly<Record<string, Operation>>

@@ -1,0 +1,116 @@
+// Asks the nodes for their free disk space and for the sizes of the partitions that they lead (`CallMethod.DISK_USAGE`).
+
+import type { LogId, NodeId } from '../../base/brand.ts'
+import { CallError, type Calls } from '../../cluster/calls.ts'
+import { CallMethod } from '../../cluster/methods.ts'
+import type { ClusterProbe, DiskUsage } from '../../controller/balance/survey.ts'
+import { DiskError } from '../../env/disk.ts'
+import type { Env } from '../../env/env.ts'
+import { Turns } from '../../env/turns.ts'
+import type { LogHost } from '../../replicated/replicated-log.ts'
+
+export interface ClusterProbeOptions {
+  readonly env: Pick<Env, 'disk' | 'timers'>
+  readonly dataDir: string
+  readonly host: Pick<LogHost, 'nodeId' | 'get' | 'leaderOf' | 'isUp' | 'isFit'>
+  readonly calls: Pick<Calls, 'call' | 'handle'>
+  /** Whether the peer's build has the RPC. */
+  readonly knowsMethod: (peer: NodeId, method: number) => boolean
+  readonly isTrusted: (nodeId: NodeId) => boolean
+}
+
+/** Request and response are JSON. */
+interface UsageRequest {
+  readonly logs: readonly LogId[]
+  readonly disk: boolean
+}
+
+interface UsageResponse {
+  /** In the order of the request; null where the node has no replica. */
+  readonly bytes: readonly (number | null)[]
+  /** Null if it was not requested, or the disk can't tell. */
+  readonly disk: DiskUsage | null
+}
+
+const TIMEOUT_MS = 2_000
+const LOGS_PER_CALL = 1_000
+
+export class NodeClusterProbe implements ClusterProbe {
+  readonly #options: ClusterProbeOptions
+
+  constructor(options: ClusterProbeOptions) {
+    this.#options = options
+    options.calls.handle(CallMethod.DISK_USAGE, async (_from, body) =>
+      encode(await this.#respond(decode(body) as UsageRequest)),
+    )
+  }
+
+  isUp(nodeId: NodeId): boolean {
+    return this.#options.host.isUp(nodeId)
+  }
+
+  takesReplicas(nodeId: NodeId): boolean {
+    return this.#options.host.isFit(nodeId) && this.#options.isTrusted(nodeId)
+  }
+
+  async diskOf(nodeId: NodeId): Promise<DiskUsage | undefined> {
+    return (await this.#ask(nodeId, { logs: [], disk: true }))?.disk ?? undefined
+  }
+
+  async sizesOf(ids: readonly LogId[]): Promise<ReadonlyMap<LogId, number>> {
+    const { env, host } = this.#options
+    const turns = new Turns(env.timers)
+    const byLeader = new Map<NodeId, LogId[]>()
+    for await (const id of turns.each(ids)) {
+      const leader = host.leaderOf(id)?.nodeId
+      if (leader === undefined) continue
+      if (!byLeader.has(leader)) byLeader.set(leader, [])
+      byLeader.get(leader)!.push(id)
+    }
+    const sizes = new Map<LogId, number>()
+    const asked = [...byLeader].map(async ([leader, led]) => {
+      for (let at = 0; at < led.length; at += LOGS_PER_CALL) {
+        const logs = led.slice(at, at + LOGS_PER_CALL)
+        const response = await this.#ask(leader, { logs, disk: false })
+        if (response === undefined) return
+        response.bytes.forEach((bytes, i) => bytes !== null && sizes.set(logs[i]!, bytes))
+        await turns.take(logs.length / 10)
+      }
+    })
+    await Promise.all(asked)
+    return sizes
+  }
+
+  /** Undefined: the node does not respond. */
+  async #ask(nodeId: NodeId, request: UsageRequest): Promise<UsageResponse | undefined> {
+    const { host, calls, knowsMethod } = this.#options
+    if (nodeId === host.nodeId) return this.#respond(request)
+    if (!host.isUp(nodeId) || !knowsMethod(nodeId, CallMethod.DISK_USAGE)) return undefined
+    try {
+      const body = await calls.call(nodeId, CallMethod.DISK_USAGE, encode(request), TIMEOUT_MS)
+      return decode(body) as UsageResponse
+    } catch (error) {
+      if (error instanceof CallError) return undefined
+      throw error
+    }
+  }
+
+  async #respond({ logs, disk }: UsageRequest): Promise<UsageResponse> {
+    const bytes = logs.map((id) => this.#options.host.get(id)?.bytes ?? null)
+    return { bytes, disk: disk ? await this.#ownDisk() : null }
+  }
+
+  async #ownDisk(): Promise<DiskUsage | null> {
+    const { env, dataDir } = this.#options
+    try {
+      const freeBytes = await env.disk.freeBytes(dataDir)
+      return { freeBytes, totalBytes: await env.disk.sizeBytes(dataDir) }
+    } catch (error) {
+      if (error instanceof DiskError) return null
+      throw error
+    }
+  }
+}
+
+const encode = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value))
+const decode = (bytes: Uint8Array): unknown => JSON.parse(new TextDecoder().decode(bytes))

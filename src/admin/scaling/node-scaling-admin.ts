@@ -1,0 +1,166 @@
+// Carries out an operator's reassignments and balance plans. Any node can: it plans from its own metadata, and the controller validates.
+
+import {
+  proposeBalance,
+  REASSIGNMENTS_PER_BATCH,
+  submitMoves,
+} from '../../controller/balance/proposal.ts'
+import type { MetadataImage } from '../../controller/metadata-image.ts'
+import {
+  membershipOf,
+  type MovingPartition,
+  movingPartitions,
+  nodeIdsOf,
+} from '../../controller/reassignment/membership.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { AdminResult } from '../cluster-admin.ts'
+import { NodeRemoval, type ScalingParts } from './node-removal.ts'
+import { NO_CONTROLLER, type AdminRefusal, refused, refusedBy } from './results.ts'
+import type {
+  BalanceReport,
+  PartitionFilter,
+  Reassignments,
+  ReassignRequest,
+  RemovalReport,
+  RemovalState,
+  ScalingAdmin,
+} from './scaling-admin.ts'
+
+export class NodeScalingAdmin implements ScalingAdmin {
+  readonly #parts: ScalingParts
+  readonly #removal: NodeRemoval
+
+  constructor(parts: ScalingParts) {
+    this.#parts = parts
+    this.#removal = new NodeRemoval(parts)
+  }
+
+  async reassignments(): Promise<Reassignments> {
+    const { progress, moves } = await this.#parts.tracker.measure()
+    return { progress, moves }
+  }
+
+  async reassign(request: ReassignRequest): Promise<AdminResult<{ replicas: number[] }>> {
+    const { controller } = this.#parts
+    const before = controller.image.topics.get(request.topic)?.partitions[request.partition]
+    const [result] = await controller.alterReassignments([request])
+    if (result!.errorCode !== ErrorCode.NONE) return refusedBy(result!)
+    const replicas = before === undefined ? [] : nodeIdsOf(membershipOf(before).voters)
+    return { ok: true, value: { replicas } }
+  }
+
+  async cancelReassignments(filter: PartitionFilter): Promise<AdminResult<{ cancelled: number }>> {
+    return (
+      unknownIn(this.#parts.controller.image, filter) ??
+      this.#cancel(
+        ({ topic, partition }) =>
+          (filter.topic ?? topic.name) === topic.name &&
+          (filter.partition ?? partition.index) === partition.index,
+      )
+    )
+  }
+
+  async balance({ execute }: { readonly execute: boolean }): Promise<AdminResult<BalanceReport>> {
+    const { controller, probe, timers } = this.#parts
+    const { image, controllerId } = controller
+    if (controllerId === undefined) return NO_CONTROLLER
+    const proposal = await proposeBalance(image, probe, timers)
+    if (proposal.obstacle !== undefined) return refused('BALANCE_BLOCKED', proposal.obstacle)
+    const { moves, nodes } = proposal.plan
+    if (execute) {
+      const { started, refusal } = await submitMoves(controller, moves)
+      if (refusal !== undefined) return afterSome(refusedBy(refusal), started, 'started')
+    }
+    let [copies, bytes] = [0, 0]
+    for (const move of moves) {
+      copies += move.target.filter((nodeId) => !move.replicas.includes(nodeId)).length
+      bytes += move.bytes
+    }
+    const racked = nodes.map((node) => ({
+      ...node,
+      rack: image.brokers.get(String(node.nodeId))?.rack ?? null,
+    }))
+    const { notes } = proposal
+    return {
+      ok: true,
+      value: { partitions: moves.length, copies, bytes, nodes: racked, moves, notes },
+    }
+  }
+
+  removal(nodeId: number, { waitMs } = { waitMs: 0 }): Promise<AdminResult<RemovalReport>> {
+    return this.#removal.describe(nodeId, waitMs)
+  }
+
+  removeNode(nodeId: number): Promise<AdminResult<RemovalState>> {
+    return this.#removal.start(nodeId)
+  }
+
+  async keepNode(nodeId: number): Promise<AdminResult<RemovalState>> {
+    const undone = await this.#removal.undo(nodeId)
+    if (!undone.ok) return undone
+    if (undone.value.wasLeaving) {
+      const isHeld = (voters: MovingPartition['reassignment']['target']): boolean =>
+        voters.some((voter) => voter.nodeId === nodeId)
+      const { members } = this.#parts.controller.image
+      // A move that also evacuates another leaving node must finish.
+      const cancelled = await this.#cancel(
+        ({ reassignment: { original, target } }) =>
+          isHeld(original) &&
+          !isHeld(target) &&
+          original.every((voter) => members.get(voter.nodeId)?.leaving === false),
+      )
+      if (!cancelled.ok) return cancelled
+    }
+    return { ok: true, value: { state: 'member' } }
+  }
+
+  /** Cancels all that it can, and fails with the first refusal. */
+  async #cancel(
+    matches: (moving: MovingPartition) => boolean,
+  ): Promise<AdminResult<{ cancelled: number }>> {
+    const { controller } = this.#parts
+    if (controller.controllerId === undefined) return NO_CONTROLLER
+    const items = [...movingPartitions(controller.image)]
+      .filter(matches)
+      .map(({ topic, partition }) => ({
+        topic: topic.name,
+        partition: partition.index,
+        replicas: null,
+      }))
+    let cancelled = 0
+    let refusal: AdminRefusal | undefined
+    for (let at = 0; at < items.length; at += REASSIGNMENTS_PER_BATCH) {
+      const batch = items.slice(at, at + REASSIGNMENTS_PER_BATCH)
+      for (const result of await controller.alterReassignments(batch)) {
+        if (result.errorCode === ErrorCode.NONE) cancelled++
+        else if (!OVER.includes(result.errorCode)) refusal ??= refusedBy(result)
+      }
+      if (refusal !== undefined && refusal.error.code !== 'INVALID_REPLICA_ASSIGNMENT') break
+    }
+    if (refusal !== undefined) return afterSome(refusal, cancelled, 'cancelled')
+    return { ok: true, value: { cancelled } }
+  }
+}
+
+/** The move has finished, or its topic was deleted, since it was listed. */
+const OVER: readonly number[] = [
+  ErrorCode.NO_REASSIGNMENT_IN_PROGRESS,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+]
+
+function afterSome({ error }: AdminRefusal, count: number, verb: string): AdminRefusal {
+  const others = count === 0 ? '' : ` (Other reassignments ${verb}: ${count}.)`
+  return refused(error.code, `${error.message}${others}`)
+}
+
+function unknownIn(image: MetadataImage, filter: PartitionFilter): AdminRefusal | undefined {
+  const { topic, partition = 0 } = filter
+  if (topic === undefined) return undefined
+  const count = image.topics.get(topic)?.partitions.length
+  if (count !== undefined && partition < count) return undefined
+  const message =
+    count === undefined
+      ? `there is no topic ${topic}`
+      : `${topic} has the partitions 0 to ${count - 1}`
+  return refused('UNKNOWN_TOPIC_OR_PARTITION', message)
+}

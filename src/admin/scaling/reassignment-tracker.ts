@@ -1,0 +1,220 @@
+// How far the reassignments are, from the metadata and the leaders' reports. It measures only when somebody asks, and compares with
+// what it saw before for the rate and for moves that do not advance.
+
+import type { LogId, NodeId } from '../../base/brand.ts'
+import { LONG_MAX } from '../../base/config/definition.ts'
+import { majorityOf } from '../../base/voter-set.ts'
+import type { ClusterProbe } from '../../controller/balance/survey.ts'
+import {
+  METADATA_LOG_ID,
+  METADATA_TOPIC,
+  type MetadataImage,
+} from '../../controller/metadata-image.ts'
+import type { MetadataView } from '../../controller/metadata-view.ts'
+import {
+  type GroupMembership,
+  movingPartitions,
+  nodeIdsOf,
+  type Reassignment,
+  without,
+} from '../../controller/reassignment/membership.ts'
+import type { Env } from '../../env/env.ts'
+import { Turns } from '../../env/turns.ts'
+import type { LogHost } from '../../replicated/replicated-log.ts'
+import type { CatchUp } from '../../replication/catch-ups.ts'
+import type { MoveProgress, ReassignmentProgress, Reassignments } from './scaling-admin.ts'
+
+export interface ReassignmentTrackerOptions {
+  readonly env: Pick<Env, 'clock' | 'timers'>
+  readonly metadata: Pick<MetadataView, 'image' | 'brokerConfigs'>
+  readonly host: Pick<LogHost, 'describeCatchUps'>
+  readonly probe: Pick<ClusterProbe, 'isUp' | 'takesReplicas' | 'sizesOf'>
+}
+
+export interface TrackedReassignments extends Reassignments {
+  /** The longest time for which a move that should advance has not. */
+  readonly stalledSeconds: number
+}
+
+interface MovingGroup {
+  readonly id: LogId
+  readonly topic: string
+  readonly partition: number
+  readonly membership: GroupMembership
+  readonly reassignment: Reassignment
+}
+
+/** The best that a move has reached in its present stage. */
+interface Mark {
+  readonly stage: string
+  readonly bytesRemaining: number
+  readonly atMs: number
+}
+
+interface Sample {
+  readonly atMs: number
+  readonly partitions: number
+  readonly bytesRemaining: number
+}
+
+/** Several callers at once cause no more work than one. */
+const FRESH_MS = 500
+/** Sizes are requested for every queued move, so less often. */
+const SIZES_FRESH_MS = 10_000
+const RATE_WINDOW_MS = { min: 2_000, max: 60_000 }
+const STATE_ORDER = ['blocked', 'copying', 'switching', 'queued'] as const
+
+export class ReassignmentTracker {
+  readonly #options: ReassignmentTrackerOptions
+  #latest: { atMs: number; image: MetadataImage; result: Promise<TrackedReassignments> } | undefined
+  #sizes: { atMs: number; asked: Set<LogId>; bytes: ReadonlyMap<LogId, number> } | undefined
+  #marks = new Map<LogId, Mark>()
+  #samples: Sample[] = []
+
+  constructor(options: ReassignmentTrackerOptions) {
+    this.#options = options
+  }
+
+  measure(): Promise<TrackedReassignments> {
+    const { image } = this.#options.metadata
+    const atMs = this.#options.env.clock.monotonicMs()
+    if (this.#latest?.image !== image || atMs - this.#latest.atMs > FRESH_MS) {
+      this.#latest = { atMs, image, result: this.#measure(image) }
+    }
+    return this.#latest.result
+  }
+
+  async #measure(image: MetadataImage): Promise<TrackedReassignments> {
+    const { env, host } = this.#options
+    const turns = new Turns(env.timers)
+    const groups: MovingGroup[] = []
+    for await (const group of turns.each(movingGroups(image))) groups.push(group)
+    const [sizes, catchUps] = await Promise.all([
+      this.#sizesOf(groups),
+      groups.length === 0 ? [] : host.describeCatchUps(),
+    ])
+    const byLog = Map.groupBy(catchUps, ({ log }) => log)
+    const moves: MoveProgress[] = []
+    for await (const group of turns.each(groups)) {
+      moves.push(this.#progressOf(group, sizes.get(group.id) ?? 0, byLog.get(group.id) ?? []))
+    }
+    const byState = Map.groupBy(moves, ({ state }) => state)
+    return {
+      progress: this.#totalsOf(moves, sum(catchUps.map(({ bytesPerSecond }) => bytesPerSecond))),
+      moves: STATE_ORDER.flatMap((state) => byState.get(state) ?? []),
+      stalledSeconds: this.#stalledMs(groups, moves) / 1000,
+    }
+  }
+
+  async #sizesOf(groups: readonly MovingGroup[]): Promise<ReadonlyMap<LogId, number>> {
+    const atMs = this.#options.env.clock.monotonicMs()
+    const ids = groups.map(({ id }) => id)
+    const known = this.#sizes
+    const isFresh = known !== undefined && atMs - known.atMs < SIZES_FRESH_MS
+    if (isFresh && ids.every((id) => known.asked.has(id))) return known.bytes
+    const bytes = await this.#options.probe.sizesOf(ids)
+    this.#sizes = { atMs, asked: new Set(ids), bytes }
+    return bytes
+  }
+
+  #progressOf(group: MovingGroup, size: number, catchUps: readonly CatchUp[]): MoveProgress {
+    const { topic, partition, membership, reassignment } = group
+    const { original, target, step, startedMs } = reassignment
+    const adding = nodeIdsOf(without(target, membership.voters))
+    const learners = catchUps.filter(({ nodeId }) => adding.includes(nodeId))
+    const replicaBytes = learners[0]?.bytesTotal ?? size
+    const copies = Math.max(adding.length, without(target, original).length)
+    const bytes = copies * replicaBytes
+    const copying = sum(learners.map(({ bytesDone }) => Math.min(bytesDone, replicaBytes)))
+    const bytesCopied = (copies - adding.length) * replicaBytes + copying
+    const rate = sum(learners.map(({ bytesPerSecond }) => bytesPerSecond))
+    const obstacle = this.#obstacleOf(nodeIdsOf(membership.voters), adding)
+    const isCopying = learners.some(({ bytesDone }) => bytesDone < replicaBytes)
+    const running = step === undefined ? 'queued' : isCopying ? 'copying' : 'switching'
+    return {
+      ...{ topic, partition, bytes, bytesCopied, obstacle, startedMs },
+      replicas: nodeIdsOf(original),
+      target: nodeIdsOf(target),
+      state: obstacle === null ? running : 'blocked',
+      secondsRemaining: isCopying && rate > 0 ? Math.ceil((bytes - bytesCopied) / rate) : null,
+    }
+  }
+
+  #obstacleOf(voters: readonly NodeId[], adding: readonly NodeId[]): string | null {
+    const { probe } = this.#options
+    const down = adding.find((nodeId) => !probe.isUp(nodeId))
+    if (down !== undefined) return `node ${down} is down`
+    const unfit = adding.find((nodeId) => !probe.takesReplicas(nodeId))
+    if (unfit !== undefined) return `node ${unfit} is recovering, or its disk is full or stalled`
+    const up = voters.filter((nodeId) => probe.isUp(nodeId)).length
+    return up >= majorityOf(voters.length) ? null : 'a majority of its replicas is down'
+  }
+
+  #totalsOf(moves: readonly MoveProgress[], catchUpRate: number): ReassignmentProgress {
+    const { env, metadata } = this.#options
+    const blocked = moves.filter(({ state }) => state === 'blocked')
+    const bytesRemaining = sum(moves.map(({ bytes, bytesCopied }) => bytes - bytesCopied))
+    const now = { atMs: env.clock.monotonicMs(), partitions: moves.length, bytesRemaining }
+    const rates = this.#ratesUpTo(now)
+    const bytesPerSecond = rates.bytes > 0 ? rates.bytes : catchUpRate
+    const [left, rate] =
+      bytesRemaining > 0 ? [bytesRemaining, bytesPerSecond] : [moves.length, rates.partitions]
+    const throttle = metadata.brokerConfigs()['chronik.reassignment.max.bytes.per.second']
+    return {
+      partitions: moves.length,
+      blocked: blocked.length,
+      obstacle: blocked[0]?.obstacle ?? null,
+      bytesRemaining,
+      bytesPerSecond: Math.round(bytesPerSecond),
+      secondsRemaining: rate > 0 && blocked.length === 0 ? Math.ceil(left / rate) : null,
+      throttle: throttle >= LONG_MAX ? null : throttle,
+    }
+  }
+
+  /** Per second. Unlike the leaders' rates, these include the time between moves. 0 where nothing is known. */
+  #ratesUpTo(now: Sample): { readonly bytes: number; readonly partitions: number } {
+    const isNewWork = now.partitions > (this.#samples.at(-1)?.partitions ?? 0)
+    const kept = isNewWork || now.partitions === 0 ? [] : this.#samples
+    this.#samples = [...kept.filter(({ atMs }) => now.atMs - atMs <= RATE_WINDOW_MS.max), now]
+    const first = this.#samples[0]!
+    const ms = now.atMs - first.atMs
+    if (ms < RATE_WINDOW_MS.min) return { bytes: 0, partitions: 0 }
+    return {
+      bytes: (1000 * (first.bytesRemaining - now.bytesRemaining)) / ms,
+      partitions: (1000 * (first.partitions - now.partitions)) / ms,
+    }
+  }
+
+  /** A learner that copies more slowly than producers write does not advance. A queued move need not, while others run. */
+  #stalledMs(groups: readonly MovingGroup[], moves: readonly MoveProgress[]): number {
+    const atMs = this.#options.env.clock.monotonicMs()
+    const isAnyRunning = moves.some(({ state }) => state === 'copying' || state === 'switching')
+    const marks = new Map<LogId, Mark>()
+    let stalledMs = 0
+    groups.forEach(({ id, reassignment: { startedMs, step } }, i) => {
+      const { state, bytes, bytesCopied } = moves[i]!
+      if (state === 'queued' && isAnyRunning) return
+      const now = { stage: `${startedMs} ${step?.id}`, bytesRemaining: bytes - bytesCopied, atMs }
+      const best = this.#marks.get(id)
+      const mark =
+        best?.stage === now.stage && best.bytesRemaining <= now.bytesRemaining ? best : now
+      marks.set(id, mark)
+      stalledMs = Math.max(stalledMs, atMs - mark.atMs)
+    })
+    this.#marks = marks
+    return stalledMs
+  }
+}
+
+const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0)
+
+function* movingGroups(image: MetadataImage): Iterable<MovingGroup> {
+  const membership = image.metadataGroup
+  if (membership?.reassignment !== undefined) {
+    const { reassignment } = membership
+    yield { id: METADATA_LOG_ID, topic: METADATA_TOPIC, partition: 0, membership, reassignment }
+  }
+  for (const moving of movingPartitions(image)) {
+    yield { ...moving, topic: moving.topic.name, partition: moving.partition.index }
+  }
+}

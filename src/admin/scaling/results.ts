@@ -1,0 +1,34 @@
+// The controller's results as the results of an operator's request.
+
+import type { CommandResult } from '../../controller/commands.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { AdminError, AdminErrorCode } from '../cluster-admin.ts'
+
+export interface AdminRefusal {
+  readonly ok: false
+  readonly error: AdminError
+}
+
+export const refused = (code: AdminErrorCode, message: string): AdminRefusal => ({
+  ok: false,
+  error: { code, message },
+})
+
+export const NO_CONTROLLER = refused(
+  'NO_LEADER',
+  'no controller is known: a majority of the metadata voters is down or unreachable',
+)
+
+const CODES: Readonly<Partial<Record<number, AdminErrorCode>>> = {
+  [ErrorCode.NOT_CONTROLLER]: 'NO_LEADER',
+  [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]: 'UNKNOWN_TOPIC_OR_PARTITION',
+  [ErrorCode.BROKER_ID_NOT_REGISTERED]: 'UNKNOWN_NODE',
+  [ErrorCode.UNSUPPORTED_VERSION]: 'UNSUPPORTED_VERSION',
+  [ErrorCode.INVALID_REPLICA_ASSIGNMENT]: 'INVALID_REPLICA_ASSIGNMENT',
+  [ErrorCode.INVALID_REPLICATION_FACTOR]: 'REMOVAL_BLOCKED',
+}
+
+/** Any other error leaves the outcome unknown. */
+export function refusedBy({ errorCode, errorMessage }: CommandResult): AdminRefusal {
+  return refused(CODES[errorCode] ?? 'TIMED_OUT', errorMessage ?? `error ${errorCode}`)
+}

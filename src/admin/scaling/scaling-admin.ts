@@ -1,0 +1,46 @@
+// How operators move partitions and remove nodes, as the node implements it. The HTTP API is one way to it.
+
+import type { AnswerOf } from '../api/operation.ts'
+import type { scalingOperations } from '../api/operations/scaling.ts'
+import type { AdminResult } from '../cluster-admin.ts'
+
+type Answer<Name extends keyof typeof scalingOperations> = AnswerOf<
+  (typeof scalingOperations)[Name]
+>
+
+export type Reassignments = Answer<'reassignments'>
+export type ReassignmentProgress = Reassignments['progress']
+export type MoveProgress = Reassignments['moves'][number]
+export type BalanceReport = Answer<'balance'>
+export type RemovalReport = Answer<'removal'>
+export type RemovalState = Answer<'removeNode'>
+
+export interface ReassignRequest {
+  readonly topic: string
+  readonly partition: number
+  /** The preferred leader first. */
+  readonly replicas: readonly number[]
+}
+
+/** What is absent matches every topic or partition. */
+export interface PartitionFilter {
+  readonly topic?: string | undefined
+  readonly partition?: number | undefined
+}
+
+/** A change resolves once the controller has recorded the intent, and is safe to repeat. */
+export interface ScalingAdmin {
+  reassignments(): Promise<Reassignments>
+  reassign(request: ReassignRequest): Promise<AdminResult<Answer<'reassign'>>>
+  cancelReassignments(filter: PartitionFilter): Promise<AdminResult<Answer<'cancelReassignments'>>>
+  /** Without `execute`, it only plans. */
+  balance(options: { readonly execute: boolean }): Promise<AdminResult<BalanceReport>>
+  /** `waitMs`: while the node is leaving, how long to wait for its removal. */
+  removal(
+    nodeId: number,
+    options?: { readonly waitMs: number },
+  ): Promise<AdminResult<RemovalReport>>
+  removeNode(nodeId: number): Promise<AdminResult<RemovalState>>
+  /** Cancels `removeNode`. */
+  keepNode(nodeId: number): Promise<AdminResult<RemovalState>>
+}

@@ -1,0 +1,35 @@
+// What the controller moves without an operator. All of it is off by default.
+
+import { booleanConfig, longConfig } from './definition.ts'
+
+/** A restart must not count as a dead node. */
+const REPLACE_AFTER_MS_MIN = 10_000
+
+export const balanceConfigs = {
+  'chronik.balance.enable': booleanConfig({
+    default: false,
+    dynamic: 'cluster-wide',
+    documentation:
+      'Whether the controller balances replicas and preferred leaders continuously, as "chronik cluster balance --execute" does once.',
+  }),
+  'chronik.balance.interval.ms': longConfig({
+    default: 300_000,
+    min: 1_000,
+    dynamic: 'cluster-wide',
+    documentation:
+      'With chronik.balance.enable: how long the cluster must be stable, with no reassignment and no node joining, leaving, ' +
+      'failing or returning, before the controller checks the balance.',
+  }),
+  'chronik.dead.node.replace.after.ms': longConfig({
+    default: -1,
+    min: -1,
+    dynamic: 'cluster-wide',
+    documentation:
+      'How long a node may be down before the controller rebuilds its replicas on other nodes; -1 for never. Drained nodes are ' +
+      'exempt, and nothing is replaced while more than one node and more than a fifth of the nodes are down.',
+    refuse: (ms) =>
+      ms >= 0 && ms < REPLACE_AFTER_MS_MIN
+        ? `give at least ${REPLACE_AFTER_MS_MIN}, so that a restart moves nothing, or -1 for never`
+        : undefined,
+  }),
+}

@@ -1,0 +1,50 @@
+// `chronik cluster balance`: shows the moves that would balance the cluster, and carries them out.
+
+import { Command } from 'commander'
+import type { BalanceReport } from '../../admin/scaling/scaling-admin.ts'
+import { usage } from '../../base/failure.ts'
+import { AdminClient, type AdminWorld, withAdminAccess } from '../admin-client.ts'
+import { balanceText } from '../scaling/moves-text.ts'
+import {
+  ALL_HELP,
+  limitOf,
+  Moving,
+  type MovingGiven,
+  withMovingOptions,
+} from '../scaling/moving.ts'
+import { suggested } from '../suggestion.ts'
+
+const helpEnd = `
+The plan spreads each partition over machines and racks, then evens out the nodes' replicas, bytes and preferred leaders. Without
+--execute nothing is changed. The cluster carries out the moves, so you can interrupt the command and run it again. See docs/scaling.md.
+
+Example:
+  chronik cluster balance --execute --throttle 50MB`
+
+export function balance(world: () => AdminWorld): Command {
+  return withMovingOptions(withAdminAccess(new Command('balance')))
+    .description('Plans the moves that spread partitions evenly over the nodes, and executes them.')
+    .option('--execute', 'carry out the plan')
+    .option('--no-wait', 'do not wait for the moves to finish')
+    .option('--all', ALL_HELP)
+    .addHelpText('after', helpEnd)
+    .action(async (given: MovingGiven & { readonly execute?: boolean }) => {
+      const here = world()
+      const execute = given.execute === true
+      if (!execute && given.throttle !== undefined) throw usage('--throttle needs --execute')
+      const client = await AdminClient.open(here, given)
+      const moving = new Moving(here, client, given)
+      const limit = limitOf(given)
+      await moving.applyThrottle()
+      const plan = await (execute
+        ? client.change<BalanceReport>('balance', { limit })
+        : client.query<BalanceReport>('balance', { limit }))
+      await here.output.write(given.json === true ? `${JSON.stringify(plan)}\n` : balanceText(plan))
+      // An empty plan may follow an interrupted run, whose moves are still to be waited for.
+      if (execute && given.wait === true) await moving.waitForMoves()
+      if (plan.partitions === 0) return
+      if (!execute) here.say('nothing was changed; add --execute to carry out the plan')
+      else if (given.wait === true) here.say('all moves have ended')
+      else here.say(`${suggested(here, given, 'cluster reassignments')} shows the progress`)
+    })
+}

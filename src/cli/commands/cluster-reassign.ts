@@ -1,0 +1,114 @@
+// `chronik cluster reassign` moves one partition; `chronik cluster reassignments` lists, throttles and cancels the moves in progress.
+
+import { Command } from 'commander'
+import type { PartitionFilter, Reassignments } from '../../admin/scaling/scaling-admin.ts'
+import { Failure } from '../../base/failure.ts'
+import { wholeNumber } from '../../base/given-values.ts'
+import { AdminClient, type AdminWorld, withAdminAccess } from '../admin-client.ts'
+import { plural } from '../amounts.ts'
+import { progressText, reassignmentsText, throttleText } from '../scaling/moves-text.ts'
+import {
+  ALL_HELP,
+  limitOf,
+  Moving,
+  type MovingGiven,
+  withMovingOptions,
+} from '../scaling/moving.ts'
+import { suggested } from '../suggestion.ts'
+
+export function reassign(world: () => AdminWorld): Command {
+  return withMovingOptions(withAdminAccess(new Command('reassign')))
+    .description('Moves the replicas of one partition to other nodes.')
+    .argument('<topic>')
+    .argument('<partition>')
+    .requiredOption('--to <nodes>', 'the new replicas, comma-separated, the preferred leader first')
+    .option('--no-wait', 'do not wait for the move to finish')
+    .addHelpText('after', '\nExample:\n  chronik cluster reassign orders 0 --to 4,2,3')
+    .action(async (topic: string, index: string, given: MovingGiven & { readonly to: string }) => {
+      const here = world()
+      const partition = wholeNumber(index, '<partition>')
+      const target = given.to.split(',').map((id) => wholeNumber(id.trim(), '--to'))
+      const client = await AdminClient.open(here, given)
+      const moving = new Moving(here, client, given)
+      await moving.applyThrottle()
+      const request = { topic, partition, replicas: target }
+      const { replicas } = await client.change<{ replicas: number[] }>('reassign', request)
+      if (given.wait === true) {
+        await moving.waitForMoves({ topic, partition })
+        await expectReplicas(client, request)
+      }
+      const name = `${topic}-${partition}`
+      if (given.json === true) {
+        await here.output.write(`${JSON.stringify({ topic, partition, replicas, target })}\n`)
+      } else if (given.wait === true) {
+        here.say(`the replicas of ${name} are on nodes ${target.join(',')}`)
+      } else {
+        const see = suggested(here, given, 'cluster reassignments')
+        here.say(`${name} is moving to nodes ${target.join(',')}; ${see} shows the progress`)
+      }
+    })
+}
+
+async function expectReplicas(
+  client: AdminClient,
+  wanted: { readonly topic: string; readonly partition: number; readonly replicas: number[] },
+): Promise<void> {
+  const { topic, partition, replicas } = wanted
+  for await (const row of client.partitions(topic)) {
+    if (row.partition === partition && row.replicas.join() === replicas.join()) return
+  }
+  throw new Failure(`the reassignment of ${topic}-${partition} was cancelled or superseded`)
+}
+
+interface ListGiven extends MovingGiven {
+  readonly cancel?: boolean
+}
+
+const listHelpEnd = `
+A cancelled partition returns to its original replicas. To stop the moves off a node that is being removed, use
+"chronik cluster remove NODE --undo". See docs/scaling.md.`
+
+export function reassignments(world: () => AdminWorld): Command {
+  return withMovingOptions(withAdminAccess(new Command('reassignments')))
+    .description('Lists the partitions that are moving; throttles, cancels or waits for the moves.')
+    .argument('[topic]', 'only this topic (default: all topics)')
+    .argument('[partition]')
+    .option('--cancel', 'cancel the moves')
+    .option('--wait', 'wait until the moves have ended')
+    .option('--all', ALL_HELP)
+    .addHelpText('after', listHelpEnd)
+    .action(async (topic: string | undefined, index: string | undefined, given: ListGiven) => {
+      const here = world()
+      const partition = index === undefined ? undefined : wholeNumber(index, '<partition>')
+      const filter = { topic, partition }
+      const client = await AdminClient.open(here, given)
+      const moving = new Moving(here, client, given)
+      await moving.applyThrottle()
+      const done =
+        given.cancel === true
+          ? await client.change<{ cancelled: number }>('cancel-reassignments', filter)
+          : undefined
+      if (given.wait === true) await moving.waitForMoves(filter)
+      if (done === undefined) await list(here, client, filter, given)
+      else if (given.json === true) await here.output.write(`${JSON.stringify(done)}\n`)
+      else here.say(`cancelled ${plural(done.cancelled, 'reassignment')}`)
+    })
+}
+
+async function list(
+  { output, say }: AdminWorld,
+  client: AdminClient,
+  { topic, partition }: PartitionFilter,
+  given: ListGiven,
+): Promise<void> {
+  const limit = limitOf(topic === undefined ? given : { all: true })
+  const all = await client.query<Reassignments>('reassignments', { topic, limit })
+  const { progress } = all
+  const moves = all.moves.filter((move) => (partition ?? move.partition) === move.partition)
+  if (given.json === true) return output.write(`${JSON.stringify({ progress, moves })}\n`)
+  const total = topic === undefined ? progress.partitions : moves.length
+  if (total === 0) say(`no ${topic === undefined ? '' : 'such '}partition is moving`)
+  else await output.write(`${reassignmentsText(moves, total)}\n${progressText(progress)}\n`)
+  if (progress.throttle !== null && given.throttle === undefined)
+    say(throttleText(progress.throttle))
+}

@@ -1,0 +1,138 @@
+// `chronik cluster remove`: moves everything off a node and takes it out of the cluster. The controller does the work; the command
+// starts it and watches.
+
+import { Command } from 'commander'
+import type { RemovalReport, RemovalState } from '../../admin/scaling/scaling-admin.ts'
+import { Failure } from '../../base/failure.ts'
+import { wholeNumber } from '../../base/given-values.ts'
+import { AdminClient, type AdminWorld, NobodyAnswers, withAdminAccess } from '../admin-client.ts'
+import { plural } from '../amounts.ts'
+import { confirm } from '../confirm.ts'
+import { progressText, removalText } from '../scaling/moves-text.ts'
+import {
+  ALL_HELP,
+  limitOf,
+  Moving,
+  type MovingGiven,
+  withMovingOptions,
+} from '../scaling/moving.ts'
+import { suggested } from '../suggestion.ts'
+
+interface RemoveGiven extends MovingGiven {
+  readonly yes?: boolean
+  readonly dryRun?: boolean
+  readonly undo?: boolean
+}
+
+const helpEnd = `
+Shows what will move, moves the node's replicas to the other nodes, and returns when the node can be switched off. The node may be down.
+The cluster carries out the removal, so you can interrupt the command and run it again. Until the node is removed, --undo keeps it;
+afterwards its id can never be used again. See docs/scaling.md.
+
+Example:
+  chronik cluster remove 5 --yes`
+
+export function remove(world: () => AdminWorld): Command {
+  return withMovingOptions(withAdminAccess(new Command('remove')))
+    .description('Moves all replicas off a node and removes it from the cluster.')
+    .argument('<node>')
+    .option('-y, --yes', 'do not ask for confirmation')
+    .option('--dry-run', 'only show what would move')
+    .option('--undo', 'cancel a removal that has not finished')
+    .option('--no-wait', 'do not wait for the removal to finish')
+    .option('--all', ALL_HELP)
+    .addHelpText('after', helpEnd)
+    .action(async (nodeText: string, given: RemoveGiven, command: Command) => {
+      const here = world()
+      const node = wholeNumber(nodeText, '<node>')
+      const client = await AdminClient.open(here, given)
+      const moving = new Moving(here, client, given)
+      const isText = given.json !== true
+      const print = (value: unknown): Promise<void> =>
+        here.output.write(`${JSON.stringify(value)}\n`)
+      if (given.undo === true && given.dryRun !== true) {
+        const done = await client.change<RemovalState>('remove', { node, undo: true })
+        if (!isText) return print({ node, ...done })
+        return here.say(
+          `node ${node} stays in the cluster; replicas that have moved stay where they are`,
+        )
+      }
+      const found = await client.query<RemovalReport>('removal', { node, limit: limitOf(given) })
+      if (found.state === 'member' && found.obstacles.length > 0) {
+        throw new Failure(found.obstacles.join('\n'))
+      }
+      if (isText && found.state === 'member') await here.output.write(removalText(found))
+      if (given.dryRun === true) return isText ? here.say(stateText(found)) : print(found)
+      if (found.state === 'member' && given.yes !== true) {
+        const question = `Remove node ${node} from the cluster?`
+        const asking = { ask: here.ask, environment: here.environment }
+        await confirm(asking, { question, command, nothing: 'nothing was changed' })
+      }
+      const state = await carryOut({ here, client, moving, given }, found)
+      if (isText) here.say(stateText({ node, state }))
+      else await print({ node, state, bytes: found.bytes, moves: found.moves })
+    })
+}
+
+function stateText({ node, state }: Pick<RemovalReport, 'node' | 'state'>): string {
+  if (state === 'member') return 'nothing was changed'
+  if (state === 'leaving')
+    return `node ${node} is being removed; keep it running until that is done`
+  return `node ${node} is removed and can be switched off`
+}
+
+interface Run {
+  readonly here: AdminWorld
+  readonly client: AdminClient
+  readonly moving: Moving
+  readonly given: RemoveGiven
+}
+
+/** Each request waits for the removal, so that a node can report its own removal before it stops serving. */
+const REQUEST_WAIT_MS = 1_000
+/** A node that takes over the requests may not have heard of the removal yet. */
+const CANCELLED_AFTER_POLLS = 5
+
+async function carryOut(run: Run, found: RemovalReport): Promise<RemovalReport['state']> {
+  const { here, client, moving, given } = run
+  const { node, clusterId } = found
+  if (found.state === 'removed') return 'removed'
+  await moving.applyThrottle()
+  // The node that responds may be the one that leaves.
+  const status = await client.status()
+  const { state } = await client.change<RemovalState>('remove', { node })
+  if (state === 'removed' || given.wait !== true) return state
+  client.addFallbacks(status)
+  const undo = suggested(here, given, 'cluster remove --undo', `${node}`)
+  here.say(
+    `removing node ${node}; the removal continues if you interrupt this command, and ${undo} cancels it`,
+  )
+  let pollsAsMember = 0
+  const check = async (): Promise<string | undefined> => {
+    const now = await client.query<RemovalReport>('removal', {
+      node,
+      waitMs: REQUEST_WAIT_MS,
+      limit: 0,
+    })
+    if (now.clusterId !== clusterId) {
+      throw new Failure(
+        `a node of another cluster responded; check node ${node} with another --http address`,
+      )
+    }
+    if (now.state === 'removed') return undefined
+    pollsAsMember = now.state === 'member' ? pollsAsMember + 1 : 0
+    if (pollsAsMember >= CANCELLED_AFTER_POLLS)
+      throw new Failure(`the removal of node ${node} was cancelled`)
+    if (now.state === 'member') throw new NobodyAnswers(`node ${node} is not marked as leaving`)
+    return leftText(now)
+  }
+  await moving.poll(check, 0)
+  return 'removed'
+}
+
+function leftText({ node, replicas, metadataVoter, obstacles, progress }: RemovalReport): string {
+  const held = `node ${node} holds ${plural(replicas, 'replica')}${metadataVoter ? ' and votes on the metadata' : ''}`
+  return [held, ...(progress.partitions > 0 ? [progressText(progress)] : []), ...obstacles].join(
+    '; ',
+  )
+}

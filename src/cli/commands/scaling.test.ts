@@ -1,0 +1,192 @@
+// The commands that move partitions and remove nodes, and the controller's automatic moves, on whole nodes in simulated time.
+
+import assert from 'node:assert/strict'
+import { before, test } from 'node:test'
+import { API_PATH } from '../../admin/api-path.ts'
+import { handlers } from '../../admin/api/handlers.ts'
+import { bodyOf, queryOf } from '../../admin/api/input.ts'
+import type { Operation } from '../../admin/api/operation.ts'
+import { operations } from '../../admin/api/operations.ts'
+import { ApiError, errorResponse } from '../../admin/errors.ts'
+import type { BalanceReport, Reassignments } from '../../admin/scaling/scaling-admin.ts'
+import { Failure } from '../../base/failure.ts'
+import { alterConfig } from '../../client/admin-configs.ts'
+import type { Env } from '../../env/env.ts'
+import { Limiter } from '../../env/limiter.ts'
+import { NetError } from '../../env/network.ts'
+import { SimCluster } from '../../server/testing/sim-cluster.ts'
+import { HTTP_ENVIRONMENT } from '../access-variables.ts'
+import type { AdminWorld, CallHttp } from '../admin-client.ts'
+import { parseThrottle } from '../scaling/moving.ts'
+import { SimCommands, type SimResult } from '../testing/sim-commands.ts'
+import { command } from './cluster.ts'
+
+let cluster: SimCluster
+let env: Env
+
+before(async () => {
+  cluster = await SimCluster.start({ nodes: 5 })
+  env = cluster.simulation.host('operator').boot()
+  await cluster.create('orders', { assignments: Array.from({ length: 5 }, () => [1, 2, 3]) })
+})
+
+/** Simulated nodes have no HTTP port, so this calls their handlers, and checks each response against its schema. */
+const callHttp: CallHttp = async ({ host }, { method, path: url, body }) => {
+  const id = Number(host.slice('node-'.length))
+  if (!cluster.up.includes(id)) throw new NetError('ECONNREFUSED', 'connection refused')
+  const [path, query = ''] = url.slice(API_PATH.length).split('?')
+  const [name, operation] = Object.entries<Operation>(operations).find(
+    ([, one]) => one.path === path && one.method === method,
+  )!
+  const headers = { 'content-type': 'application/json' }
+  const request = {
+    method,
+    path: url,
+    query,
+    headers,
+    remoteHost: '',
+    body: JSON.stringify(body) ?? '',
+  }
+  const input = { query: queryOf(operation.query, request), body: bodyOf(operation.body, request) }
+  const here = { admin: cluster.node(id).admin, timers: env.timers, scans: new Limiter(1) }
+  const handle = handlers[name as keyof typeof handlers] as (...given: unknown[]) => unknown
+  try {
+    const value = operation.answer!.parse(await handle(input, here, () => true))
+    return { status: 200, body: JSON.stringify(value) }
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error
+    return { status: error.status, body: errorResponse(error).body as string }
+  }
+}
+
+async function run(line: string, http = 'node-1:6092'): Promise<SimResult> {
+  const [out, said] = [[] as string[], [] as string[]]
+  const world: AdminWorld = {
+    ...{ env, callHttp, environment: { [HTTP_ENVIRONMENT]: http }, workingDirectory: '/' },
+    output: { isClosed: false, write: (text) => Promise.resolve(void out.push(text as string)) },
+    say: (text) => said.push(text),
+    readFile: () => assert.fail('no file is read'),
+    readSecret: () => assert.fail('no secret is read'),
+  }
+  const exit = command(() => world)
+    .parseAsync(line.split(' '), { from: 'user' })
+    .then(
+      () => 0,
+      (error: unknown) => {
+        if (!(error instanceof Failure)) throw error
+        said.push(error.message)
+        return error.exitCode
+      },
+    )
+  return { code: await cluster.settle(exit, 60_000), out: out.join(''), said: said.join('\n') }
+}
+
+async function succeeds(line: string, http?: string): Promise<string> {
+  const { code, out, said } = await run(line, http)
+  assert.equal(code, 0, said)
+  return `${out}${said}`
+}
+
+async function fails(line: string, expected: RegExp): Promise<void> {
+  const { code, said } = await run(line)
+  assert.notEqual(code, 0)
+  assert.match(said, expected)
+}
+
+const replicas = (): (readonly number[])[] =>
+  cluster
+    .node(1)
+    .admin.partitionsOf('orders')
+    .map((view) => view.replicas)
+const heldBy = (id: number): number => replicas().filter((ids) => ids.includes(id)).length
+
+test('a throttle is a rate with a unit, or off', () => {
+  assert.deepEqual(['50MB', '1.5G', '2MiB/s', '4000', 'off'].map(parseThrottle), [
+    50e6,
+    1.5e9,
+    2 ** 21,
+    4000,
+    null,
+  ])
+  for (const text of ['50', '0MB', '50Mb', '-1MB', 'fast', '']) {
+    assert.throws(() => parseThrottle(text), /--throttle/)
+  }
+})
+
+test('balance only plans, until it is told to execute', async () => {
+  assert.match(
+    await succeeds('balance'),
+    /5 -> 3 +5 -> 1[^]*copies 6 replicas[^]*nothing was changed/,
+  )
+  assert.equal(heldBy(5), 0)
+  await succeeds('balance --execute')
+  assert.deepEqual([1, 2, 3, 4, 5].map(heldBy), [3, 3, 3, 3, 3])
+  assert.equal(new Set(replicas().map(([first]) => first)).size, 5)
+  assert.equal((JSON.parse(await succeeds('balance --json')) as BalanceReport).partitions, 0)
+})
+
+test('a move to a node that is down is shown as blocked and stalled, and can be cancelled', async () => {
+  await succeeds('reassign orders 0 --to 1,2,3')
+  await fails('reassign orders 0 --to 1,9', /broker 9/)
+  await fails('reassignments order --cancel', /there is no topic order/)
+  cluster.kill(5)
+  await cluster.pass(2_000)
+  await fails('balance', /Node 5 does not respond/)
+  await fails('reassign orders 0 --to 1,2,5 --wait-seconds 1', /1 blocked: node 5 is down/)
+  assert.match(await succeeds('status --topic orders'), /moving +1 partition[^]*1,2,3 -> 1,2,5/)
+  const { metrics } = cluster.node(cluster.node(1).admin.view().controller.leader!)
+  await cluster.settle(metrics.refresh())
+  await cluster.pass(2_000)
+  await cluster.settle(metrics.refresh())
+  assert.ok(metrics.sum('chronik_reassignment_stalled_seconds') >= 2)
+  assert.equal(await succeeds('reassignments --cancel --wait'), 'cancelled 1 reassignment')
+  assert.deepEqual(replicas()[0], [1, 2, 3])
+  assert.deepEqual((JSON.parse(await succeeds('reassignments --json')) as Reassignments).moves, [])
+})
+
+test('the controller replaces the replicas of a dead node, and balances when it is back', async () => {
+  assert.ok(heldBy(5) > 0)
+  const configs = {
+    'chronik.dead.node.replace.after.ms': '10000',
+    'chronik.balance.enable': 'true',
+    'chronik.balance.interval.ms': '1000',
+  }
+  const client = cluster.client()
+  await cluster.settle(alterConfig(client, { type: 'broker', name: '' }, configs))
+  await cluster.until('node 5 holds nothing', () => heldBy(5) === 0, 20_000)
+  await cluster.boot(5)
+  await cluster.until('balanced', () => [1, 2, 3, 4, 5].every((id) => heldBy(id) === 3), 20_000)
+  const off = { 'chronik.balance.enable': null }
+  await cluster.settle(alterConfig(client, { type: 'broker', name: '' }, off))
+  client.close()
+})
+
+test('a removal is previewed, confirmed, undone, and repeated through the node that leaves', async () => {
+  await fails('remove 9 --yes', /there is no node 9; the cluster has 1, 2, 3, 4, 5/)
+  await fails('remove 5', /nothing was changed.*\n.*remove 5.*--yes/)
+  assert.match(await succeeds('remove 5 --dry-run'), /Node 5 is up and holds 3 replicas/)
+  await succeeds('remove 5 --yes --no-wait')
+  await succeeds('remove 5 --undo')
+  await succeeds('reassignments --wait')
+  assert.doesNotMatch(await succeeds('status'), /leaving/)
+  const removed = /node 5 is removed and can be switched off$/
+  assert.match(await succeeds('remove 5 --yes', 'node-5:6092,node-1:6092'), removed)
+  assert.match(await succeeds('remove 5 --yes'), removed)
+  assert.equal(heldBy(5), 0)
+  assert.match(await succeeds('status'), /metadata\n[^]*learner/)
+  cluster.kill(5)
+})
+
+test('the replication factor changes, and limits the removal of a dead node', async () => {
+  const shell = new SimCommands(cluster)
+  assert.match((await shell.run('topic alter orders -r 5')).said, /5 replicas need 5 nodes/)
+  await shell.out('topic alter orders --replication-factor 4')
+  assert.ok(replicas().every((ids) => ids.length === 4))
+  cluster.kill(4)
+  await cluster.pass(2_000)
+  await fails('remove 4 --yes', /orders.*Add a node first, or lower the replication factor/)
+  await shell.out('topic alter orders --replication-factor 3')
+  assert.equal(heldBy(4), 0)
+  assert.match(await succeeds('remove 4 --yes'), /Node 4 is down[^]*is removed/)
+  assert.match(await succeeds('wait'), /3 nodes up/)
+})

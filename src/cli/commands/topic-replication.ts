@@ -1,0 +1,96 @@
+// `chronik topic alter --replication-factor`: chooses the replicas to add or drop, and reassigns the partitions. It uses the Kafka
+// protocol, as the other topic commands do.
+
+import { asNodeId } from '../../base/brand.ts'
+import { Failure } from '../../base/failure.ts'
+import { listReassignments, reassignPartitions } from '../../client/admin-reassignments.ts'
+import { describeTopics } from '../../client/admin-topics.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { retrying } from '../../client/retrying.ts'
+import { planReplicationFactor, type Retarget } from '../../controller/balance/replica-choice.ts'
+import { plural } from '../amounts.ts'
+import type { DataWorld } from '../data-world.ts'
+import { ProgressReport } from '../scaling/progress-report.ts'
+
+export interface FactorChange {
+  readonly topic: string
+  readonly factor: number
+  readonly wait: boolean
+}
+
+const POLL_MS = 500
+const PARTITIONS_PER_REQUEST = 1_000
+
+/** Safe to repeat: a partition whose target has the factor already is only waited for. */
+export async function changeReplicationFactor(
+  world: DataWorld,
+  cluster: Cluster,
+  change: FactorChange,
+): Promise<void> {
+  const { topic, factor, wait } = change
+  const moves = await plan(cluster, change)
+  for (let at = 0; at < moves.length; at += PARTITIONS_PER_REQUEST) {
+    const some = moves.slice(at, at + PARTITIONS_PER_REQUEST)
+    const targets = some.map(({ partition, target }) => ({ partition, replicas: target }))
+    await reassignPartitions(cluster, topic, targets)
+  }
+  if (moves.length > 0) {
+    const what = `${plural(moves.length, 'partition')} of ${topic} to ${plural(factor, 'replica')}`
+    world.say(`changing ${what}; the cluster continues without this command`)
+  }
+  if (!wait) return
+  await untilMoved(world, cluster, topic)
+  if ((await plan(cluster, change)).length > 0) {
+    throw new Failure(`some reassignments of ${topic} were cancelled or superseded`)
+  }
+}
+
+async function plan(
+  cluster: Cluster,
+  { topic, factor }: FactorChange,
+): Promise<readonly Retarget[]> {
+  const [described] = await describeTopics(cluster, [topic])
+  const timeoutMs = cluster.requestTimeoutMs
+  // In this order, a move that ends in between is seen with its target.
+  const moving = await listReassignments(cluster)
+  const { nodes, topics } = await retrying(cluster, { timeoutMs }, () => cluster.refresh('all'))
+  const partitions = topics.flatMap(({ name, partitions: all }) => {
+    const targets = new Map(moving.get(name)?.map((one) => [one.partition, one.replicas]))
+    return all.map(({ partition, replicas }) => ({
+      ...{ topic: name, partition, bytes: 0 },
+      replicas: (targets.get(partition) ?? replicas).map(asNodeId),
+    }))
+  })
+  const able = nodes.map(({ id, rack }) => ({
+    nodeId: asNodeId(id),
+    rack,
+    machine: null,
+    spareBytes: Infinity,
+  }))
+  const isInSync = (partition: number, nodeId: number): boolean =>
+    described!.partitions[partition]?.inSyncReplicas.includes(nodeId) === true
+  const { moves, unplaced } = planReplicationFactor(
+    { nodes: able, partitions },
+    { topic, factor, isInSync },
+  )
+  if (unplaced.length === 0) return moves
+  throw new Failure(
+    `the replication factor of ${topic} was not changed: ${factor} replicas need ${factor} nodes, ` +
+      `and ${plural(nodes.length, 'node')} ${nodes.length === 1 ? 'is' : 'are'} up`,
+  )
+}
+
+async function untilMoved(world: DataWorld, cluster: Cluster, topic: string): Promise<void> {
+  const report = new ProgressReport(world)
+  try {
+    for (;;) {
+      // A node other than the controller may take a moment to hear of the start, or of the end.
+      await report.pause(POLL_MS)
+      const left = (await listReassignments(cluster)).get(topic)?.length ?? 0
+      if (left === 0) return await report.pause(POLL_MS)
+      report.show(`${plural(left, 'partition')} left`)
+    }
+  } finally {
+    report.end()
+  }
+}

@@ -1,0 +1,136 @@
+// What the commands that move partitions share: their options, the throttle, and the wait for the cluster to finish.
+
+import type { Command } from 'commander'
+import type { PartitionFilter, Reassignments } from '../../admin/scaling/scaling-admin.ts'
+import { Failure, usage } from '../../base/failure.ts'
+import { positive } from '../../base/given-values.ts'
+import {
+  type AdminAccess,
+  type AdminClient,
+  type AdminWorld,
+  NobodyAnswers,
+} from '../admin-client.ts'
+import { suggested } from '../suggestion.ts'
+import { progressText, throttleText } from './moves-text.ts'
+import { ProgressReport } from './progress-report.ts'
+
+export interface MovingGiven extends AdminAccess {
+  readonly throttle?: string
+  readonly wait?: boolean
+  readonly waitSeconds?: string
+  readonly json?: boolean
+  readonly all?: boolean
+}
+
+export function withMovingOptions(command: Command): Command {
+  return command
+    .option(
+      '--throttle <rate>',
+      'limit all reassignments to this rate per node and second, such as 50MB; or off',
+    )
+    .option('--wait-seconds <seconds>', 'maximum time to wait (default: no limit)')
+    .option('--json', 'print one JSON object')
+}
+
+export const ALL_HELP = 'list every partition, not only the first 20'
+
+/** The most that the HTTP API lists. */
+const LISTED_MAX = 100_000
+
+export const limitOf = ({ all, json }: MovingGiven): number =>
+  all === true || json === true ? LISTED_MAX : 20
+
+const THROTTLE_CONFIG = 'chronik.reassignment.max.bytes.per.second'
+/** A lower rate is a forgotten unit. */
+const THROTTLE_MIN = 1_000
+
+/** Bytes per second; null for `off`. */
+export function parseThrottle(text: string): number | null {
+  if (text === 'off') return null
+  const [, amount, prefix, binary] =
+    /^(\d+(?:\.\d+)?) ?(?:([kKMG])(i)?)?B?(?:\/s)?$/.exec(text) ?? []
+  const exponent = prefix === undefined ? 0 : 'KMG'.indexOf(prefix.toUpperCase()) + 1
+  const rate = Math.round(Number(amount) * (binary === undefined ? 1000 : 1024) ** exponent)
+  if (Number.isSafeInteger(rate) && rate >= THROTTLE_MIN) return rate
+  throw usage(
+    `--throttle: ${text} is not a rate of at least 1kB; give bytes per second, such as 50MB, or off`,
+  )
+}
+
+const POLL_MS = 500
+/** Longer than an election, or the restart of a node. */
+const UNREACHABLE_MS_MAX = 30_000
+
+/** Checks the options before anything is changed. */
+export class Moving {
+  readonly #world: AdminWorld
+  readonly #client: AdminClient
+  readonly #given: MovingGiven
+  readonly #throttle: number | null | undefined
+  readonly #waitMs: number
+
+  constructor(world: AdminWorld, client: AdminClient, given: MovingGiven) {
+    this.#world = world
+    this.#client = client
+    this.#given = given
+    const { throttle, waitSeconds } = given
+    this.#throttle = throttle === undefined ? undefined : parseThrottle(throttle)
+    this.#waitMs =
+      waitSeconds === undefined ? Infinity : positive(waitSeconds, '--wait-seconds') * 1000
+  }
+
+  async applyThrottle(): Promise<void> {
+    if (this.#throttle === undefined) return
+    await this.#client.setConfig(THROTTLE_CONFIG, this.#throttle?.toString() ?? null)
+    this.#world.say(throttleText(this.#throttle))
+  }
+
+  /** Until no matching partition is being reassigned. */
+  waitForMoves({ topic, partition }: PartitionFilter = {}): Promise<void> {
+    return this.poll(async () => {
+      const limit = topic === undefined ? 0 : LISTED_MAX
+      const { progress, moves } = await this.#client.query<Reassignments>('reassignments', {
+        topic,
+        limit,
+      })
+      const isMoving =
+        topic === undefined
+          ? progress.partitions > 0
+          : moves.some((move) => (partition ?? move.partition) === move.partition)
+      return isMoving ? progressText(progress) : undefined
+    })
+  }
+
+  /** `check` returns what is left, or undefined at the end. It is repeated after `pauseMs`. */
+  async poll(check: () => Promise<string | undefined>, pauseMs = POLL_MS): Promise<void> {
+    const { clock } = this.#world.env
+    const report = new ProgressReport(this.#world)
+    const untilMs = clock.monotonicMs() + this.#waitMs
+    const see = suggested(this.#world, this.#given, 'cluster reassignments')
+    let heardMs = clock.monotonicMs()
+    try {
+      for (;;) {
+        const left = await check().catch(unreachable)
+        if (left === undefined) return
+        const nowMs = clock.monotonicMs()
+        const isHeard = typeof left === 'string'
+        if (isHeard) heardMs = nowMs
+        const text = isHeard ? left : left.message
+        if (nowMs >= untilMs || nowMs - heardMs >= UNREACHABLE_MS_MAX) {
+          throw new Failure(
+            `stopped waiting: ${text}. Nothing was cancelled; ${see} shows the progress`,
+          )
+        }
+        report.show(text)
+        await report.pause(isHeard ? pauseMs : POLL_MS)
+      }
+    } finally {
+      report.end()
+    }
+  }
+}
+
+function unreachable(error: unknown): NobodyAnswers {
+  if (error instanceof NobodyAnswers) return error
+  throw error
+}

@@ -1,0 +1,33 @@
+// Shows the progress of a long wait: in one line that is overwritten on a terminal, and in an occasional line elsewhere.
+
+import type { DataWorld } from '../data-world.ts'
+
+type World = Pick<DataWorld, 'env' | 'say'> & Partial<Pick<DataWorld, 'progress'>>
+
+const LINE_INTERVAL_MS = 10_000
+
+export class ProgressReport {
+  readonly #world: World
+  #saidMs = -Infinity
+
+  constructor(world: World) {
+    this.#world = world
+  }
+
+  show(text: string): void {
+    const { env, say, progress } = this.#world
+    if (progress !== undefined) return progress(text)
+    const nowMs = env.clock.monotonicMs()
+    if (nowMs - this.#saidMs < LINE_INTERVAL_MS) return
+    this.#saidMs = nowMs
+    say(text)
+  }
+
+  end(): void {
+    this.#world.progress?.('')
+  }
+
+  pause(ms: number): Promise<void> {
+    return new Promise((resolve) => void this.#world.env.timers.after(ms, resolve))
+  }
+}

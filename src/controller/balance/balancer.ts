@@ -1,0 +1,147 @@
+// What the controller moves without an operator, if the configs allow it: it rebuilds the replicas of dead nodes, and balances a cluster
+// that has been stable for a while. It keeps nothing durable; a new controller starts its clocks again (decision 0044).
+
+import type { NodeId } from '../../base/brand.ts'
+import type { Env, Timer } from '../../env/env.ts'
+import { QuietLog } from '../../env/quiet-log.ts'
+import type { MetadataView } from '../metadata-view.ts'
+import { levelRefusal } from '../reassignment/groups.ts'
+import { Absences } from './absences.ts'
+import { inTurns } from './planner.ts'
+import { proposeBalance, submitMoves } from './proposal.ts'
+import { planReplacements, type Retarget } from './replica-choice.ts'
+import { type ClusterProbe, surveyOf } from './survey.ts'
+
+export interface BalancerOptions {
+  readonly env: Pick<Env, 'clock' | 'timers' | 'log'>
+  readonly controller: Pick<MetadataView, 'image' | 'brokerConfigs' | 'alterReassignments'>
+  readonly probe: ClusterProbe
+  /** The epoch in which this node leads the metadata log; undefined if it does not. */
+  readonly controllerEpoch: () => number | undefined
+}
+
+const TICK_MS = 1_000
+const PAUSE_MS = 3 * TICK_MS
+/** Between two attempts to replace the replicas of the same dead node. */
+const REPLACE_INTERVAL_MS = 10_000
+const WARN_INTERVAL_MS = 3_600_000
+
+export class Balancer {
+  readonly #options: BalancerOptions
+  readonly #absences = new Absences(PAUSE_MS)
+  readonly #warnings: QuietLog
+  #timer: Timer | undefined
+  #isBusy = false
+  #isClosed = false
+  /** What must stay the same for the cluster to count as stable. */
+  #state = ''
+  #stableSinceMs = 0
+  #replacedMs = -Infinity
+
+  /** Runs until `close`. */
+  constructor(options: BalancerOptions) {
+    this.#options = options
+    this.#warnings = new QuietLog({ ...options.env, intervalMs: WARN_INTERVAL_MS })
+    this.#schedule()
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#timer?.cancel()
+  }
+
+  #schedule(): void {
+    this.#timer = this.#options.env.timers.after(TICK_MS, () => {
+      this.#schedule()
+      this.#tick()
+    })
+  }
+
+  #tick(): void {
+    const { env, controller, probe, controllerEpoch } = this.#options
+    const { image } = controller
+    const epoch = controllerEpoch()
+    if (epoch === undefined || levelRefusal(image) !== undefined) return
+    const nowMs = env.clock.monotonicMs()
+    const nodes = [...image.brokers.values()].map(({ nodeId }) => nodeId)
+    const down = nodes.filter((nodeId) => !probe.isUp(nodeId))
+    this.#absences.observe({ nowMs, epoch, nodes: nodes.length, down })
+    const state = `${epoch} ${[...image.members.keys()].join()} ${nodes.join()} ${down.join()}`
+    if (state !== this.#state || image.reassignments.size > 0) this.#stableSinceMs = nowMs
+    this.#state = state
+    if (this.#isBusy) return
+    const configs = controller.brokerConfigs()
+    const dead = this.#deadNodes()
+    if (dead.length > 0 && nowMs - this.#replacedMs >= REPLACE_INTERVAL_MS) {
+      this.#replacedMs = nowMs
+      this.#run(() => this.#replace(dead, epoch))
+    } else if (
+      configs['chronik.balance.enable'] &&
+      nowMs - this.#stableSinceMs >= configs['chronik.balance.interval.ms']
+    ) {
+      this.#stableSinceMs = nowMs
+      this.#run(() => this.#balance(epoch))
+    }
+  }
+
+  /** A drained node is down on purpose, and a leaving node is being evacuated anyway. */
+  #deadNodes(): NodeId[] {
+    const { controller, probe } = this.#options
+    const afterMs = controller.brokerConfigs()['chronik.dead.node.replace.after.ms']
+    if (afterMs < 0) return []
+    const { draining, members } = controller.image
+    return this.#absences
+      .downFor(afterMs)
+      .filter((id) => !probe.isUp(id) && !draining.has(id) && members.get(id)?.leaving === false)
+  }
+
+  #run(job: () => Promise<void>): void {
+    this.#isBusy = true
+    void job().finally(() => (this.#isBusy = false))
+  }
+
+  async #replace(dead: readonly NodeId[], epoch: number): Promise<void> {
+    const { env, controller, probe } = this.#options
+    const { image } = controller
+    const holdsAny = [...image.topics.values()].some(({ partitions }) =>
+      partitions.some(({ replicas }) => replicas.some((id) => dead.includes(id))),
+    )
+    if (!holdsAny) return
+    const survey = await surveyOf(image, probe, env.timers)
+    const { moves, unplaced } = await inTurns(planReplacements(survey, new Set(dead)), env.timers)
+    if (this.#deadNodes().join() !== dead.join()) return
+    const fields = { event: 'node', nodes: dead.join() }
+    if (unplaced.length > 0) {
+      const message = 'no node can take the replicas of a dead node: add a node or free disk space'
+      this.#warnings.warn(message, { ...fields, count: unplaced.length })
+    }
+    const count = await this.#submit(moves, epoch)
+    if (count > 0)
+      env.log.warn('the replicas of a dead node are being replaced', { ...fields, count })
+  }
+
+  async #balance(epoch: number): Promise<void> {
+    const { env, controller, probe } = this.#options
+    const state = this.#state
+    const proposal = await proposeBalance(controller.image, probe, env.timers)
+    if (proposal.obstacle !== undefined) {
+      this.#warnings.warn('the cluster is not being balanced', { reason: proposal.obstacle })
+      return
+    }
+    if (state !== this.#state || !controller.brokerConfigs()['chronik.balance.enable']) return
+    const count = await this.#submit(proposal.plan.moves, epoch)
+    if (count > 0) env.log.info('the cluster is being balanced', { event: 'node', count })
+  }
+
+  /** Returns how many reassignments were started. What is refused is planned again later. */
+  async #submit(moves: readonly Retarget[], epoch: number): Promise<number> {
+    const { controller, controllerEpoch } = this.#options
+    if (this.#isClosed || controllerEpoch() !== epoch) return 0
+    const { started, refusal } = await submitMoves(controller, moves)
+    if (refusal !== undefined) {
+      const reason = refusal.errorMessage
+      this.#warnings.warn('an automatic reassignment was refused', { reason })
+    }
+    return started
+  }
+}

@@ -1,0 +1,158 @@
+// The planner's third goal: nodes hold about the same number of bytes. Sizes change all the time, so this is the one goal that could
+// oscillate. Hysteresis prevents that: balancing starts only if a step passes the START thresholds, and then continues until no step
+// passes the looser STOP thresholds. Every size must drift by more than 2% before it can start again.
+
+import { ascending, type Layout, type PlannedPartition, type Work } from './layout.ts'
+
+export interface Thresholds {
+  /** The least difference between two nodes that matters: as a share of the fuller one's bytes, and in bytes. */
+  readonly gapShareMin: number
+  readonly gapBytesMin: number
+  /** The most that a step may shift, as a share of the difference. Below 1, so that each step lowers the sum of the squared totals. */
+  readonly shiftShareMax: number
+  /** The least that a step must shift, as a share of the mean size of a replica. */
+  readonly shiftShareMin: number
+  /** In a swap, how much larger one replica must be than the other; similar ones would be copied for nothing. */
+  readonly swapRatioMin: number
+}
+
+export const START: Thresholds = {
+  gapShareMin: 0.2,
+  gapBytesMin: 1e9,
+  shiftShareMax: 0.6,
+  shiftShareMin: 0.2,
+  swapRatioMin: 1.5,
+}
+
+export const STOP: Thresholds = {
+  gapShareMin: 0.1,
+  gapBytesMin: 0.5e9,
+  shiftShareMax: 0.9,
+  shiftShareMin: 0.1,
+  swapRatioMin: 1.25,
+}
+
+/** Returns whether anything moved. No step makes the replica counts less even. */
+export function* evenOutBytes(layout: Layout, thresholds: Thresholds): Work<boolean> {
+  const { bytes } = layout
+  const exhausted = new Set<number>()
+  let hasMoved = false
+  search: for (;;) {
+    const order = ascending(bytes)
+    yield order.length ** 2
+    for (const from of order.toReversed()) {
+      for (const to of order) {
+        if (!isGapWide(layout, { from, to }, thresholds)) break
+        const pair = from * order.length + to
+        if (exhausted.has(pair)) continue
+        const hasShifted = new Exchange(layout, { from, to }, thresholds).run()
+        yield 4 * (layout.replicas[from]! + layout.replicas[to]!)
+        if (hasShifted) {
+          hasMoved = true
+          continue search
+        }
+        exhausted.add(pair)
+      }
+    }
+    return hasMoved
+  }
+}
+
+interface Pair {
+  /** The fuller node. */
+  readonly from: number
+  readonly to: number
+}
+
+function isGapWide({ bytes }: Layout, { from, to }: Pair, thresholds: Thresholds): boolean {
+  const { gapShareMin, gapBytesMin } = thresholds
+  return bytes[from]! - bytes[to]! > Math.max(gapBytesMin, gapShareMin * bytes[from]!)
+}
+
+const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0)
+
+/** Shifts bytes between two nodes: a large replica moves, and a small one moves back unless the counts allow otherwise. */
+class Exchange {
+  readonly #layout: Layout
+  readonly #pair: Pair
+  readonly #thresholds: Thresholds
+  readonly #meanNodeBytes: number
+  readonly #shiftBytesMin: number
+  /** Both by size, ascending. */
+  readonly #outgoing: PlannedPartition[]
+  readonly #returning: PlannedPartition[]
+
+  constructor(layout: Layout, pair: Pair, thresholds: Thresholds) {
+    this.#layout = layout
+    this.#pair = pair
+    this.#thresholds = thresholds
+    const total = sum(layout.bytes)
+    this.#meanNodeBytes = total / layout.nodes.length
+    this.#shiftBytesMin = (thresholds.shiftShareMin * total) / sum(layout.replicas)
+    this.#outgoing = this.#candidates(pair.from, pair.to)
+    this.#returning = this.#outgoing.length === 0 ? [] : this.#candidates(pair.to, pair.from)
+  }
+
+  /** Stops when either node has reached the mean, since more would have to be passed on to a third. */
+  run(): boolean {
+    const { bytes } = this.#layout
+    const { from, to } = this.#pair
+    let hasShifted = false
+    do {
+      const gap = bytes[from]! - bytes[to]!
+      const toMean = Math.min(bytes[from]! - this.#meanNodeBytes, this.#meanNodeBytes - bytes[to]!)
+      const limits = [toMean, gap / 2, gap * this.#thresholds.shiftShareMax]
+      if (!limits.some((shiftBytesMax) => this.#step(shiftBytesMax))) break
+      hasShifted = true
+    } while (
+      bytes[from]! > this.#meanNodeBytes &&
+      bytes[to]! < this.#meanNodeBytes &&
+      isGapWide(this.#layout, this.#pair, this.#thresholds)
+    )
+    return hasShifted
+  }
+
+  #candidates(from: number, to: number): PlannedPartition[] {
+    return [...this.#layout.movable[from]!]
+      .filter((planned) => this.#layout.canMove(planned, from, to))
+      .sort((a, b) => a.bytes - b.bytes)
+  }
+
+  /** Takes the step that copies least back, and with it the largest replica that stays within the limit. */
+  #step(shiftBytesMax: number): boolean {
+    const layout = this.#layout
+    const { from, to } = this.#pair
+    if (shiftBytesMax < this.#shiftBytesMin) return false
+    const first = layout.replicas[from]! > layout.replicas[to]! ? -1 : 0
+    for (let backAt = first; backAt < this.#returning.length; backAt++) {
+      const back = this.#returning[backAt]
+      const backBytes = back?.bytes ?? 0
+      if (back !== undefined && !layout.canTake(back, to, from)) continue
+      const outAt = lastUpTo(
+        this.#outgoing,
+        Math.min(backBytes + shiftBytesMax, layout.spareBytes[to]!),
+      )
+      const out = this.#outgoing[outAt]
+      if (out === undefined || out.bytes - backBytes < this.#shiftBytesMin) continue
+      if (out.bytes < backBytes * this.#thresholds.swapRatioMin) continue
+      this.#outgoing.splice(outAt, 1)
+      layout.move(out, { from, to, reason: 'bytes' })
+      if (back === undefined) return true
+      this.#returning.splice(backAt, 1)
+      layout.move(back, { from: to, to: from, reason: 'bytes' })
+      return true
+    }
+    return false
+  }
+}
+
+/** The index of the largest partition of at most `bytesMax`; -1 if there is none. */
+function lastUpTo(sorted: readonly PlannedPartition[], bytesMax: number): number {
+  let [low, high] = [0, sorted.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (sorted[middle]!.bytes <= bytesMax) low = middle + 1
+    else high = middle
+  }
+  return low - 1
+}

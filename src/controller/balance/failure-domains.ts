@@ -1,0 +1,47 @@
+// The planner's first goal: no two replicas of a partition on one machine, and as few as possible in one rack.
+
+import type { Layout, PlannedPartition, Work } from './layout.ts'
+
+interface Step {
+  readonly from: number
+  readonly to: number
+  readonly reason: 'machines' | 'racks'
+}
+
+/** Returns whether anything moved. Each step lowers the number of pairs of replicas that share a machine, or else a rack. */
+export function* spreadOverDomains(layout: Layout): Work<boolean> {
+  let hasMoved = false
+  for (const planned of layout.partitions) {
+    yield 10
+    while (planned.nodes.some((node) => isCrowded(layout, planned, node))) {
+      const step = bestStep(layout, planned)
+      yield layout.nodes.length * planned.nodes.length
+      if (step === undefined) break
+      layout.move(planned, step)
+      hasMoved = true
+    }
+  }
+  return hasMoved
+}
+
+function isCrowded(layout: Layout, planned: PlannedPartition, node: number): boolean {
+  return layout.sharingMachine(planned, node, node) + layout.sharingRack(planned, node, node) > 0
+}
+
+/** Of the steps that gain most, the one that also evens out the replica counts most. */
+function bestStep(layout: Layout, planned: PlannedPartition): Step | undefined {
+  let best: { step: Step; gain: number; surplus: number } | undefined
+  for (const from of planned.nodes) {
+    const onMachine = layout.sharingMachine(planned, from, from)
+    const inRack = layout.sharingRack(planned, from, from)
+    for (let to = 0; to < layout.nodes.length; to++) {
+      // A shared machine outweighs any number of shared racks.
+      const gain = onMachine * planned.nodes.length + inRack - layout.sharingRack(planned, from, to)
+      if (gain <= 0 || !layout.canTake(planned, from, to)) continue
+      const surplus = layout.replicas[from]! - layout.replicas[to]!
+      if (best !== undefined && (gain - best.gain || surplus - best.surplus) <= 0) continue
+      best = { step: { from, to, reason: onMachine > 0 ? 'machines' : 'racks' }, gain, surplus }
+    }
+  }
+  return best?.step
+}

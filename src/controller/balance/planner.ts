@@ -1,0 +1,113 @@
+// Plans the reassignments that balance a cluster. The plan is a pure function of its input. Its goals, in order: machines, racks,
+// replica counts, bytes, preferred leaders. Every step improves one goal and worsens no earlier one, so planning ends, and a cluster
+// that has carried out a plan gets an empty one next (decision 0044).
+
+import type { NodeId } from '../../base/brand.ts'
+import type { Timers } from '../../env/env.ts'
+import { evenOutBytes, START, STOP } from './disk-usage.ts'
+import { spreadOverDomains } from './failure-domains.ts'
+import {
+  type BalanceNode,
+  type BalancePartition,
+  Layout,
+  type MoveReason,
+  type PlannedPartition,
+  type Work,
+} from './layout.ts'
+import { evenOutLeaders } from './preferred-leaders.ts'
+import { evenOutReplicas } from './replica-counts.ts'
+
+export interface BalanceInput {
+  readonly nodes: readonly BalanceNode[]
+  readonly partitions: readonly BalancePartition[]
+}
+
+export interface BalanceMove {
+  readonly topic: string
+  readonly partition: number
+  readonly replicas: readonly NodeId[]
+  readonly target: readonly NodeId[]
+  /** To copy, over all new replicas. */
+  readonly bytes: number
+  readonly reason: MoveReason
+}
+
+export interface NodeLoad {
+  readonly replicas: number
+  /** Preferred leaderships. */
+  readonly leaders: number
+  readonly bytes: number
+}
+
+export interface BalancePlan {
+  /** In the order of the input's partitions. */
+  readonly moves: readonly BalanceMove[]
+  /** By node id, ascending. */
+  readonly nodes: readonly {
+    readonly nodeId: NodeId
+    readonly before: NodeLoad
+    readonly after: NodeLoad
+  }[]
+}
+
+export function* planBalance({ nodes, partitions }: BalanceInput): Work<BalancePlan> {
+  const layout = new Layout(nodes)
+  yield* layout.load(partitions)
+  const before = loadsOf(layout)
+  let thresholds = START
+  // A step for a later goal can make one possible for an earlier goal.
+  for (;;) {
+    if (yield* spreadOverDomains(layout)) continue
+    if (yield* evenOutReplicas(layout)) continue
+    if (!(yield* evenOutBytes(layout, thresholds))) break
+    thresholds = STOP
+  }
+  yield* evenOutLeaders(layout)
+  const after = loadsOf(layout)
+  const changed = new Map<BalancePartition, BalanceMove>()
+  for (const planned of layout.partitions) {
+    const move = moveOf(layout, planned)
+    if (move !== undefined) changed.set(planned.source, move)
+    yield 30
+  }
+  return {
+    moves: partitions.flatMap((source) => changed.get(source) ?? []),
+    nodes: layout.nodes.map(({ nodeId }, i) => ({ nodeId, before: before[i]!, after: after[i]! })),
+  }
+}
+
+/** About a millisecond. */
+const OPERATIONS_PER_TURN = 20_000
+
+/** Runs the work over as many turns of the event loop as it needs. */
+export async function inTurns<Result>(
+  work: Work<Result>,
+  timers: Pick<Timers, 'soon'>,
+): Promise<Result> {
+  for (let operations = 0; ;) {
+    const step = work.next()
+    if (step.done === true) return step.value
+    operations += step.value
+    if (operations < OPERATIONS_PER_TURN) continue
+    await new Promise<void>((resolve) => void timers.soon(resolve))
+    operations = 0
+  }
+}
+
+function loadsOf({ nodes, replicas, leaders, bytes }: Layout): NodeLoad[] {
+  return nodes.map((_, i) => ({ replicas: replicas[i]!, leaders: leaders[i]!, bytes: bytes[i]! }))
+}
+
+function moveOf(layout: Layout, planned: PlannedPartition): BalanceMove | undefined {
+  const { source, before, nodes } = planned
+  const added = nodes.filter((node) => !before.includes(node)).length
+  if (added === 0 && nodes[0] === before[0]) return undefined
+  return {
+    topic: source.topic,
+    partition: source.partition,
+    replicas: source.replicas,
+    target: nodes.map((node) => layout.nodes[node]!.nodeId),
+    bytes: added * planned.bytes,
+    reason: added === 0 ? 'leaders' : planned.reason!,
+  }
+}

@@ -1,0 +1,74 @@
+// The planner's last goal: every node is the preferred leader of the same number of partitions. It only reorders replicas, which
+// copies nothing.
+
+import { ascending, type Layout, type PlannedPartition, type Work } from './layout.ts'
+
+/**
+ * Passes leaderships along the shortest chain from a node to one that leads at least two fewer. When no such chain is left, no order of
+ * the replicas is more even.
+ */
+export function* evenOutLeaders(layout: Layout): Work<void> {
+  const handovers = new Handovers(layout.nodes.length)
+  // The last one added is taken first: a partition that moves anyway costs no further reassignment.
+  for (const isMoving of [false, true]) {
+    for (const planned of layout.partitions) {
+      if ((planned.reason !== undefined) === isMoving) handovers.add(planned)
+      yield 5
+    }
+  }
+  // No later chain passes through a node that has none, so it never gets one.
+  const settled = new Set<number>()
+  for (;;) {
+    const from = ascending(layout.leaders).findLast((node) => !settled.has(node))
+    if (from === undefined) return
+    const chain = chainFrom(from, layout.leaders, handovers)
+    yield 8 * layout.nodes.length
+    if (chain.length === 0) settled.add(from)
+    for (const { planned, to } of chain) {
+      layout.prefer(planned, to)
+      handovers.add(planned)
+    }
+  }
+}
+
+interface Handover {
+  readonly planned: PlannedPartition
+  readonly to: number
+}
+
+/** A breadth-first search; empty if there is no chain. */
+function chainFrom(start: number, leaders: readonly number[], handovers: Handovers): Handover[] {
+  const chains = new Map<number, Handover[]>([[start, []]])
+  for (const [from, chain] of chains) {
+    let best: number | undefined
+    for (let to = 0; to < leaders.length; to++) {
+      const planned = chains.has(to) ? undefined : handovers.find(from, to)
+      if (planned === undefined) continue
+      chains.set(to, [...chain, { planned, to }])
+      if (best === undefined || leaders[to]! < leaders[best]!) best = to
+    }
+    if (best !== undefined && leaders[start]! - leaders[best]! >= 2) return chains.get(best)!
+  }
+  return []
+}
+
+/** For each pair of nodes, the partitions that the first leads and of which the second has a replica. */
+class Handovers {
+  /** Entries whose leader has changed since are dropped when they come to the top. */
+  readonly #stacks: readonly (readonly PlannedPartition[][])[]
+
+  constructor(nodes: number) {
+    this.#stacks = Array.from({ length: nodes }, () => Array.from({ length: nodes }, () => []))
+  }
+
+  add(planned: PlannedPartition): void {
+    const [leader, ...followers] = planned.nodes
+    for (const follower of followers) this.#stacks[leader!]![follower]!.push(planned)
+  }
+
+  find(from: number, to: number): PlannedPartition | undefined {
+    const stack = this.#stacks[from]![to]!
+    while (stack.length > 0 && stack.at(-1)!.nodes[0] !== from) stack.pop()
+    return stack.at(-1)
+  }
+}

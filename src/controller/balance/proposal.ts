@@ -1,0 +1,89 @@
+// From the live cluster to a balance plan, and from a plan to reassignments. The command and the continuous balancer share both.
+
+import type { NodeId } from '../../base/brand.ts'
+import type { Timers } from '../../env/env.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { CommandResult } from '../commands.ts'
+import type { MetadataImage } from '../metadata-image.ts'
+import type { MetadataView } from '../metadata-view.ts'
+import { levelRefusal } from '../reassignment/groups.ts'
+import { membershipOf, nodeIdsOf, targetOf } from '../reassignment/membership.ts'
+import { type BalancePlan, inTurns, planBalance } from './planner.ts'
+import type { Retarget } from './replica-choice.ts'
+import { type ClusterProbe, DISK_HEADROOM, surveyOf } from './survey.ts'
+
+export type Proposal =
+  | { readonly obstacle: string }
+  | { readonly obstacle?: undefined; readonly plan: BalancePlan; readonly notes: readonly string[] }
+
+/** Refuses while the cluster is in flux, since a plan made then would have to be undone afterwards. */
+export async function proposeBalance(
+  image: MetadataImage,
+  probe: ClusterProbe,
+  timers: Pick<Timers, 'soon'>,
+): Promise<Proposal> {
+  const tooOld = levelRefusal(image)?.errorMessage
+  if (typeof tooOld === 'string') return { obstacle: tooOld }
+  const leaving = [...image.members.values()].find((member) => member.leaving)
+  if (leaving !== undefined) {
+    return { obstacle: `Node ${leaving.nodeId} is being removed. Balance when it is gone.` }
+  }
+  const { nodes, partitions, silent } = await surveyOf(image, probe, timers)
+  const missed = silent.find((id) => partitions.some(({ replicas }) => replicas.includes(id)))
+  if (missed !== undefined) {
+    return { obstacle: `Node ${missed} does not respond. Start it or remove it, then balance.` }
+  }
+  const leaderless = partitions.find(({ isMeasured }) => !isMeasured)
+  if (leaderless !== undefined) {
+    const name = `${leaderless.topic}-${leaderless.partition}`
+    return { obstacle: `Partition ${name} has no leader. Balance when all partitions are online.` }
+  }
+  const present = nodes.filter(({ nodeId }) => !silent.includes(nodeId))
+  const pinned = partitions.map((one) => (one.isMoving ? { ...one, isPinned: true } : one))
+  const plan = await inTurns(planBalance({ nodes: present, partitions: pinned }), timers)
+  const notes = nodes.flatMap(({ nodeId, spareBytes }) =>
+    spareBytes >= 0 ? [] : [`Node ${nodeId} gets no replicas: ${whyNot(nodeId, probe)}.`],
+  )
+  return { plan, notes }
+}
+
+function whyNot(nodeId: NodeId, probe: ClusterProbe): string {
+  if (!probe.isUp(nodeId)) return 'it is down'
+  if (!probe.takesReplicas(nodeId)) return 'it is recovering, or its disk is full or stalled'
+  return `less than ${DISK_HEADROOM * 100}% of its disk is free`
+}
+
+/** Per command to the controller. */
+export const REASSIGNMENTS_PER_BATCH = 1_000
+
+export interface Submitted {
+  readonly started: number
+  /** The first refusal. The batches after it were not submitted. */
+  readonly refusal: CommandResult | undefined
+}
+
+/** Skips a partition that was deleted or reassigned after the plan was made. */
+export async function submitMoves(
+  controller: Pick<MetadataView, 'image' | 'alterReassignments'>,
+  moves: readonly Retarget[],
+): Promise<Submitted> {
+  let started = 0
+  for (let at = 0; at < moves.length; at += REASSIGNMENTS_PER_BATCH) {
+    const batch = moves
+      .slice(at, at + REASSIGNMENTS_PER_BATCH)
+      .filter((move) => isAsPlanned(controller.image, move))
+      .map(({ topic, partition, target }) => ({ topic, partition, replicas: target }))
+    if (batch.length === 0) continue
+    const results = await controller.alterReassignments(batch)
+    const refusals = results.filter(({ errorCode }) => errorCode !== ErrorCode.NONE)
+    started += results.length - refusals.length
+    if (refusals.length > 0) return { started, refusal: refusals[0] }
+  }
+  return { started, refusal: undefined }
+}
+
+function isAsPlanned({ topics }: MetadataImage, move: Retarget): boolean {
+  const partition = topics.get(move.topic)?.partitions[move.partition]
+  if (partition === undefined) return false
+  return nodeIdsOf(targetOf(membershipOf(partition))).join() === move.replicas.join()
+}

@@ -1,0 +1,173 @@
+// Plans that add or drop single replicas: another replication factor for a topic, and substitutes for the replicas of dead nodes.
+
+import type { NodeId } from '../../base/brand.ts'
+import type { BalanceNode, BalancePartition, Work } from './layout.ts'
+import type { BalanceInput } from './planner.ts'
+
+export interface Retarget {
+  readonly topic: string
+  readonly partition: number
+  readonly replicas: readonly NodeId[]
+  readonly target: readonly NodeId[]
+}
+
+export interface RetargetPlan {
+  readonly moves: readonly Retarget[]
+  /** No node can take another replica of these. */
+  readonly unplaced: readonly BalancePartition[]
+}
+
+/**
+ * `input.nodes` are the nodes that may take replicas; `input.partitions` are those of all topics, which count towards their load.
+ * Replicas that are not in sync are dropped first, and the preferred leader last.
+ */
+export function planReplicationFactor(
+  input: BalanceInput,
+  change: {
+    readonly topic: string
+    readonly factor: number
+    readonly isInSync: (partition: number, nodeId: NodeId) => boolean
+  },
+): RetargetPlan {
+  const { topic, factor, isInSync } = change
+  const chooser = new ReplicaChooser(input.nodes)
+  for (const one of input.partitions) chooser.count(one)
+  const moves: Retarget[] = []
+  const unplaced: BalancePartition[] = []
+  for (const one of input.partitions) {
+    const { partition, replicas } = one
+    if (one.topic !== topic || replicas.length === factor) continue
+    let target = [...replicas]
+    while (target.length > factor) {
+      const dropped = chooser.drop(one, target, (nodeId) => isInSync(partition, nodeId))
+      target = target.filter((nodeId) => nodeId !== dropped)
+    }
+    while (target.length < factor) {
+      const added = chooser.add(one, target)
+      if (added === undefined) break
+      target.push(added)
+    }
+    if (target.length === factor) moves.push({ topic, partition, replicas, target })
+    else unplaced.push(one)
+  }
+  return { moves, unplaced }
+}
+
+/** A substitute goes to the end of the replicas, so that a survivor becomes the preferred leader. Pinned partitions stay. */
+export function* planReplacements(
+  input: BalanceInput,
+  dead: ReadonlySet<NodeId>,
+): Work<RetargetPlan> {
+  const chooser = new ReplicaChooser(input.nodes)
+  for (const one of input.partitions) {
+    chooser.count(one)
+    yield 20
+  }
+  const moves: Retarget[] = []
+  const unplaced: BalancePartition[] = []
+  for (const one of input.partitions) {
+    const { topic, partition, replicas } = one
+    const target = replicas.filter((nodeId) => !dead.has(nodeId))
+    yield 5
+    if (target.length === replicas.length || one.isPinned === true) continue
+    while (target.length < replicas.length) {
+      const added = chooser.add(one, target)
+      yield 10 * input.nodes.length
+      if (added === undefined) break
+      target.push(added)
+    }
+    if (target.length === replicas.length) moves.push({ topic, partition, replicas, target })
+    else unplaced.push(one)
+  }
+  return { moves, unplaced }
+}
+
+interface Load {
+  readonly node: BalanceNode
+  readonly byTopic: Map<string, number>
+  replicas: number
+  spareBytes: number
+}
+
+class ReplicaChooser {
+  readonly #loads: ReadonlyMap<NodeId, Load>
+
+  constructor(nodes: readonly BalanceNode[]) {
+    this.#loads = new Map(
+      nodes
+        .toSorted((a, b) => a.nodeId - b.nodeId)
+        .map((node) => [
+          node.nodeId,
+          { node, byTopic: new Map(), replicas: 0, spareBytes: node.spareBytes },
+        ]),
+    )
+  }
+
+  count({ topic, replicas }: BalancePartition): void {
+    for (const nodeId of replicas) this.#change(nodeId, topic, 1)
+  }
+
+  /** The node in the least used rack, then with the fewest replicas of the topic, then of all topics. */
+  add({ topic, bytes }: BalancePartition, replicas: readonly NodeId[]): NodeId | undefined {
+    const able = [...this.#loads.values()].filter(
+      ({ node, spareBytes }) =>
+        bytes <= spareBytes &&
+        !replicas.includes(node.nodeId) &&
+        this.#sharing('machine', node.nodeId, replicas) === 0,
+    )
+    const best = lowest(able, ({ node: { nodeId } }) => [
+      this.#sharing('rack', nodeId, replicas),
+      ...this.#counts(nodeId, topic),
+    ])
+    if (best === undefined) return undefined
+    best.spareBytes -= bytes
+    this.#change(best.node.nodeId, topic, 1)
+    return best.node.nodeId
+  }
+
+  drop(
+    { topic }: BalancePartition,
+    replicas: readonly NodeId[],
+    isInSync: (nodeId: NodeId) => boolean,
+  ): NodeId {
+    const dropped = lowest(replicas, (nodeId) => [
+      isInSync(nodeId) ? 1 : 0,
+      nodeId === replicas[0] ? 1 : 0,
+      -this.#sharing('machine', nodeId, replicas),
+      -this.#sharing('rack', nodeId, replicas),
+      ...this.#counts(nodeId, topic).map((count) => -count),
+    ])!
+    this.#change(dropped, topic, -1)
+    return dropped
+  }
+
+  #counts(nodeId: NodeId, topic: string): number[] {
+    const load = this.#loads.get(nodeId)
+    return [load?.byTopic.get(topic) ?? 0, load?.replicas ?? 0]
+  }
+
+  /** How many of the other replicas are in the node's rack, or on its machine. */
+  #sharing(domain: 'rack' | 'machine', nodeId: NodeId, replicas: readonly NodeId[]): number {
+    const nameOf = (id: NodeId): string | null => this.#loads.get(id)?.node[domain] ?? null
+    const own = nameOf(nodeId)
+    return own === null ? 0 : replicas.filter((id) => id !== nodeId && nameOf(id) === own).length
+  }
+
+  #change(nodeId: NodeId, topic: string, by: 1 | -1): void {
+    const load = this.#loads.get(nodeId)
+    if (load === undefined) return
+    load.replicas += by
+    load.byTopic.set(topic, (load.byTopic.get(topic) ?? 0) + by)
+  }
+}
+
+/** The first item whose ranks are lowest, compared in their order. */
+function lowest<T>(items: readonly T[], ranksOf: (item: T) => readonly number[]): T | undefined {
+  let best: { item: T; ranks: readonly number[] } | undefined
+  for (const item of items) {
+    const ranks = ranksOf(item)
+    const at = ranks.findIndex((rank, i) => rank !== best?.ranks[i])
+    if (best === undefined || (at >= 0 && ranks[at]! < best.ranks[at]!)) best = { item, ranks }
+  }
+  return best?.item
+}

@@ -1,0 +1,91 @@
+// The planner's second goal: every node holds the same number of replicas, give or take one, as far as racks and disks allow.
+
+import type { Layout, PlannedPartition, Work } from './layout.ts'
+
+/** How many of a node's replicas compete for one move. */
+const SAMPLE_SIZE = 24
+
+/**
+ * Returns whether anything moved. Each step goes from the fullest node to the emptiest that can take a replica of it, which needs the
+ * fewest moves, and lowers the sum of the squared counts.
+ */
+export function* evenOutReplicas(layout: Layout): Work<boolean> {
+  const { replicas } = layout
+  const nodes = replicas.map((_, node) => node)
+  const sources = new Set(nodes)
+  /** By source: the nodes that may still be able to take a replica of it. */
+  const targets = nodes.map(() => new Set(nodes))
+  const samplers = layout.movable.map((partitions) => new Sampler(partitions))
+  let hasMoved = false
+  for (;;) {
+    const from = extreme(sources, replicas, 1)
+    if (from === undefined) return hasMoved
+    const to = extreme(targets[from]!, replicas, -1)
+    if (to === undefined || replicas[from]! - replicas[to]! < 2) {
+      sources.delete(from)
+      continue
+    }
+    const sample = samplers[from]!.take((planned) => layout.canMove(planned, from, to))
+    yield 2 * nodes.length + (sample.length < SAMPLE_SIZE ? replicas[from]! : 4 * SAMPLE_SIZE)
+    if (sample.length === 0) {
+      targets[from]!.delete(to)
+      continue
+    }
+    layout.move(bestOf(layout, sample, { from, to }), { from, to, reason: 'replicas' })
+    hasMoved = true
+  }
+}
+
+/** The node with the highest total (`sign` 1) or the lowest (-1). */
+function extreme(
+  nodes: Iterable<number>,
+  totals: readonly number[],
+  sign: 1 | -1,
+): number | undefined {
+  let best: number | undefined
+  for (const node of nodes) {
+    if (best === undefined || sign * (totals[node]! - totals[best]!) > 0) best = node
+  }
+  return best
+}
+
+/** The replica that spreads its topic best, and among those the one whose size also evens out the bytes. */
+function bestOf(
+  layout: Layout,
+  sample: readonly PlannedPartition[],
+  { from, to }: { from: number; to: number },
+): PlannedPartition {
+  const { bytes, replicas } = layout
+  const idealBytes = (bytes[from]! - bytes[to]!) / (replicas[from]! - replicas[to]!)
+  return sample.reduce((best, next) => {
+    const advantage =
+      layout.topicSurplus(next, from, to) - layout.topicSurplus(best, from, to) ||
+      Math.abs(best.bytes - idealBytes) - Math.abs(next.bytes - idealBytes)
+    return advantage > 0 ? next : best
+  })
+}
+
+/** Cycles through a set that changes, so that the cost of a move does not grow with the number of replicas. */
+class Sampler {
+  readonly #partitions: ReadonlySet<PlannedPartition>
+  #cursor: Iterator<PlannedPartition, undefined>
+
+  constructor(partitions: ReadonlySet<PlannedPartition>) {
+    this.#partitions = partitions
+    this.#cursor = partitions.values()
+  }
+
+  /** Empty only if no partition of the set is accepted. */
+  take(accepts: (planned: PlannedPartition) => boolean): PlannedPartition[] {
+    const sample: PlannedPartition[] = []
+    for (let left = this.#partitions.size; left > 0 && sample.length < SAMPLE_SIZE; left--) {
+      let planned = this.#cursor.next().value
+      if (planned === undefined) {
+        this.#cursor = this.#partitions.values()
+        planned = this.#cursor.next().value!
+      }
+      if (accepts(planned)) sample.push(planned)
+    }
+    return sample
+  }
+}

@@ -1,0 +1,95 @@
+// Gathers what the planners need: the placement from the metadata, and sizes and free disk space from the nodes.
+
+import type { LogId, NodeId } from '../../base/brand.ts'
+import type { Timers } from '../../env/env.ts'
+import { Turns } from '../../env/turns.ts'
+import { isLeaving } from '../members/member-image.ts'
+import { logIdOf, type MetadataImage } from '../metadata-image.ts'
+import { addingReplicas, membershipOf, nodeIdsOf, targetOf } from '../reassignment/membership.ts'
+import type { BalanceNode, BalancePartition } from './layout.ts'
+import type { BalanceInput } from './planner.ts'
+
+export interface DiskUsage {
+  readonly freeBytes: number
+  readonly totalBytes: number
+}
+
+/** The cluster as this node reaches it. */
+export interface ClusterProbe {
+  isUp(nodeId: NodeId): boolean
+  /** Up, trusted, and with a disk that responds. */
+  takesReplicas(nodeId: NodeId): boolean
+  /** Undefined: the node does not respond. */
+  diskOf(nodeId: NodeId): Promise<DiskUsage | undefined>
+  /** The size of each leader's replica. A partition is missing if it has no leader, or its leader does not respond. */
+  sizesOf(ids: readonly LogId[]): Promise<ReadonlyMap<LogId, number>>
+}
+
+export interface SurveyedPartition extends BalancePartition {
+  readonly isMoving: boolean
+  /** False: no leader has reported its size, so `bytes` is 0 and it is pinned. */
+  readonly isMeasured: boolean
+}
+
+/** Reassignments in progress count as complete. A node that can't take replicas is listed without spare bytes. */
+export interface Survey extends BalanceInput {
+  readonly partitions: readonly SurveyedPartition[]
+  /** Brokers that are down, or did not report their disks. */
+  readonly silent: readonly NodeId[]
+}
+
+/** No move is planned into this share of a disk. */
+export const DISK_HEADROOM = 0.1
+
+export async function surveyOf(
+  image: MetadataImage,
+  probe: ClusterProbe,
+  timers: Pick<Timers, 'soon'>,
+): Promise<Survey> {
+  const turns = new Turns(timers)
+  const ids: LogId[] = []
+  for (const topic of image.topics.values()) {
+    await turns.take(topic.partitions.length / 10)
+    for (const { index } of topic.partitions) ids.push(logIdOf(topic, index))
+  }
+  const brokers = [...image.brokers.values()].toSorted((a, b) => a.nodeId - b.nodeId)
+  const [sizes, disks] = await Promise.all([
+    probe.sizesOf(ids),
+    Promise.all(brokers.map(({ nodeId }) => probe.diskOf(nodeId))),
+  ])
+  const partitions: SurveyedPartition[] = []
+  const incomingBytes = new Map<NodeId, number>()
+  // Sorted, so that every node makes the same plan, in whatever order it learned of the topics.
+  for (const name of [...image.topics.keys()].sort()) {
+    const topic = image.topics.get(name)!
+    for await (const partition of turns.each(topic.partitions)) {
+      const group = membershipOf(partition)
+      const size = sizes.get(logIdOf(topic, partition.index))
+      for (const nodeId of addingReplicas(partition)) {
+        incomingBytes.set(nodeId, (incomingBytes.get(nodeId) ?? 0) + (size ?? 0))
+      }
+      partitions.push({
+        topic: name,
+        partition: partition.index,
+        replicas: nodeIdsOf(targetOf(group)),
+        bytes: size ?? 0,
+        isMoving: group.reassignment !== undefined,
+        isMeasured: size !== undefined,
+        isPinned: size === undefined,
+      })
+    }
+  }
+  const machines = brokers.map(({ nodeId }) => image.members.get(nodeId)?.machine ?? null)
+  const nodes = brokers.map(({ nodeId, rack }, i): BalanceNode => {
+    const [disk, machine = null] = [disks[i], machines[i]]
+    if (disk === undefined || !probe.takesReplicas(nodeId) || isLeaving(image, nodeId)) {
+      return { nodeId, rack, machine, spareBytes: -1 }
+    }
+    // The nodes of one machine may share a disk.
+    const sharers = machine === null ? 1 : machines.filter((other) => other === machine).length
+    const usableBytes = (disk.freeBytes - DISK_HEADROOM * disk.totalBytes) / sharers
+    return { nodeId, rack, machine, spareBytes: usableBytes - (incomingBytes.get(nodeId) ?? 0) }
+  })
+  const silent = brokers.filter((_, i) => disks[i] === undefined).map(({ nodeId }) => nodeId)
+  return { nodes, partitions, silent }
+}

@@ -1,0 +1,45 @@
+// Puts together what moves partitions on an operator's request or automatically, and what measures those moves.
+
+import { NodeClusterProbe } from '../admin/scaling/cluster-probe.ts'
+import { NodeScalingAdmin } from '../admin/scaling/node-scaling-admin.ts'
+import { ReassignmentTracker } from '../admin/scaling/reassignment-tracker.ts'
+import type { ScalingAdmin } from '../admin/scaling/scaling-admin.ts'
+import { declareScalingMetrics } from '../admin/scaling/scaling-metrics.ts'
+import type { NodeId } from '../base/brand.ts'
+import type { Metrics } from '../base/metrics/registry.ts'
+import { Balancer } from '../controller/balance/balancer.ts'
+import type { MetadataView } from '../controller/metadata-view.ts'
+import type { Env } from '../env/env.ts'
+import type { LogHost, ReplicatedLog } from '../replicated/replicated-log.ts'
+import type { MultiRaft } from '../replication/multiraft.ts'
+import type { Closing } from './closing.ts'
+
+export function openScaling(parts: {
+  readonly env: Env
+  readonly nodeId: NodeId
+  readonly dataDir: string
+  readonly node: MultiRaft
+  readonly host: LogHost
+  readonly controller: MetadataView
+  /** The metadata log. */
+  readonly log: ReplicatedLog
+  readonly metrics: Metrics
+  readonly closing: Closing
+}): ScalingAdmin {
+  const { env, nodeId, dataDir, node, host, controller, log, metrics, closing } = parts
+  const { cluster } = node
+  const probe = new NodeClusterProbe({
+    ...{ env, dataDir, host, calls: cluster.calls },
+    knowsMethod: (peer, method) => (cluster.buildOf(peer)?.lastCall ?? 0) >= method,
+    isTrusted: (peer) => cluster.takesReplicas(peer),
+  })
+  const tracker = new ReassignmentTracker({ env, metadata: controller, host, probe })
+  const shared = { timers: env.timers, tracker, metadataVoters: () => log.voters }
+  declareScalingMetrics(metrics, { ...shared, nodeId, metadata: controller })
+  const balancer = new Balancer({
+    ...{ env, controller, probe },
+    controllerEpoch: () => (controller.controllerId === nodeId ? log.role.epoch : undefined),
+  })
+  closing.add('balancer', () => balancer.close())
+  return new NodeScalingAdmin({ ...shared, controller, probe })
+}
