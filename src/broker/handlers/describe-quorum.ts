@@ -1,4 +1,4 @@
-// DescribeQuorum: how far the voters of the metadata log are. Asked of any node; the leader of that log is asked for it.
+// DescribeQuorum: how far the voters and observers of the metadata log are. Asked of any node; the leader of that log is asked for it.
 
 import { parseHostPort } from '../../base/hosts.ts'
 import { METADATA_LOG_ID, METADATA_TOPIC } from '../../controller/metadata-image.ts'
@@ -18,7 +18,7 @@ const LISTENER = 'RAFT'
 
 export class DescribeQuorumHandler implements ApiHandler<Request, Response> {
   readonly notes =
-    'DescribeQuorum describes only the metadata log, as in Kafka. The metadata quorum has no observers.'
+    'DescribeQuorum describes only the metadata log, as in Kafka. Nodes that are not metadata voters are its observers.'
   readonly #services: Services
 
   constructor(services: Services) {
@@ -61,14 +61,20 @@ function described(quorum: QuorumDescription): PartitionAnswer {
     leaderId: quorum.leader,
     leaderEpoch: quorum.leaderEpoch,
     highWatermark: quorum.highWatermark,
-    currentVoters: quorum.voters.map((voter) => ({
-      replicaId: voter.nodeId,
-      replicaDirectoryId: voter.directoryId,
-      logEndOffset: voter.logEnd,
-      lastFetchTimestamp: voter.lastHeardMs,
-      lastCaughtUpTimestamp: voter.caughtUpMs,
-    })),
-    observers: [],
+    currentVoters: quorum.voters.map(replicaState),
+    observers: (quorum.observers ?? []).map(replicaState),
+  }
+}
+
+function replicaState(
+  replica: QuorumDescription['voters'][number],
+): PartitionAnswer['observers'][number] {
+  return {
+    replicaId: replica.nodeId,
+    replicaDirectoryId: replica.directoryId,
+    logEndOffset: replica.logEnd,
+    lastFetchTimestamp: replica.lastHeardMs,
+    lastCaughtUpTimestamp: replica.caughtUpMs,
   }
 }
 

@@ -192,10 +192,11 @@ async function tenMoves(tools: Tools): Promise<void> {
     await tools.run('reassign', '--execute', ...plan)
     await tools.verified(plan)
   }
+  const expected = [digest.result(0)]
   for (const name of ['kcat', 'kafka-python', 'kafkajs'] as const) {
     const client = startClient(name, tools.nodes.bootstrap())
     try {
-      equal(await client.consume('moved', [count]), [digest.result(0)], `what ${name} reads`)
+      equal(await client.consume('moved', [count]), expected, `what ${name} reads`)
     } finally {
       await client.close()
     }
