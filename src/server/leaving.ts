@@ -7,7 +7,7 @@ import { Turns } from '../env/turns.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 import type { Closing } from './closing.ts'
 import { type HeldBy, heldReplicas, type HeldReplica } from './held-replicas.ts'
-import { allGoAfterMs, goesAfterMs, type Need, needOf, type Others } from './needed.ts'
+import { allGoAfterMs, goesAfterMs, type Need, needInEachSet, type Others } from './needed.ts'
 
 const LOOK_MS = 250
 /** A node with very many replicas looks at them for no more than this share of its time. */
@@ -155,11 +155,12 @@ export class Leaving {
     return undefined
   }
 
-  #needOf({ id, name, replicas, minInSync }: HeldReplica, nodes: Others, missing: Missing): Need {
+  #needOf(replica: HeldReplica, nodes: Others, missing: Missing): Need {
+    const { id, name, voterSet, replicas, minInSync } = replica
     const { nodeId, node } = this.#options
     const others = replicas.filter((other) => other !== nodeId)
     const inSync = node.surelyInSync(id, others)
-    const need = needOf({ others, minInSync, inSync }, nodes)
+    const need = needInEachSet({ nodeId, sets: voterSet.sets }, { minInSync, inSync }, nodes)
     if (need === 'needed' || need === 'unled') missing.add(name, others, inSync)
     return need
   }

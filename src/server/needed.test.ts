@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
-import { allGoAfterMs, goesAfterMs, needOf, type Others } from './needed.ts'
+import { allGoAfterMs, goesAfterMs, needInEachSet, needOf, type Others } from './needed.ts'
 
 const ids = (text: string) => [...text].map((id) => asNodeId(Number(id)))
 
@@ -65,4 +65,11 @@ test('all go where all that are up were told, after a while where others only se
   assert.equal(allGoAfterMs(nodes('2', { told: '23', members })), 0)
   assert.ok((allGoAfterMs(nodes('2', { told: '2', members })) ?? 0) > 0)
   assert.ok((allGoAfterMs(nodes('', { members })) ?? 0) > 0)
+})
+
+test('during a change of voters, a replica is needed if either of its sets needs it', () => {
+  const joint = { nodeId: asNodeId(1), sets: [ids('123'), ids('124')] }
+  assert.equal(needInEachSet(joint, log('234'), nodes('234')), 'spare')
+  assert.equal(needInEachSet(joint, log('234', { inSync: '23' }), nodes('234')), 'needed')
+  assert.equal(needInEachSet({ ...joint, sets: [ids('123'), ids('234')] }, log('234'), nodes('23')), 'spare')
 })

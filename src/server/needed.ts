@@ -1,6 +1,7 @@
 // Whether a node that is told to stop may go, by what it knows of the others and of each log that it holds a replica of.
 
 import type { NodeId } from '../base/brand.ts'
+import { majorityOf, type VoterSet } from '../base/voter-set.ts'
 
 /** The other nodes, as one sees them that is told to stop. */
 export interface Others {
@@ -42,6 +43,23 @@ export function needOf({ others, minInSync, inSync }: LogAround, nodes: Others):
   return inSync === undefined ? 'unled' : 'needed'
 }
 
+const BY_URGENCY: readonly Need[] = ['lost', 'needed', 'unled', 'spare']
+
+/** During a change of voters each set needs its majority, so the node is needed if either set needs it and neither is lost. */
+export function needInEachSet(
+  { nodeId, sets }: { readonly nodeId: NodeId; readonly sets: VoterSet['sets'] },
+  { minInSync, inSync }: Omit<LogAround, 'others'>,
+  nodes: Others,
+): Need {
+  const needs = sets
+    .filter((set) => set.includes(nodeId))
+    .map((set) => {
+      const others = set.filter((node) => node !== nodeId)
+      return needOf({ others, minInSync, inSync: inSync?.filter((node) => set.includes(node)) }, nodes)
+    })
+  return BY_URGENCY.find((need) => needs.includes(need)) ?? 'spare'
+}
+
 /** It may be that others only seem to be gone: so long it must look like that. */
 const GONE_MS = 2_000
 /** Elections take some seconds where many partitions need them, or machines are busy. */
@@ -58,8 +76,4 @@ export function goesAfterMs(needs: ReadonlySet<Need>): number | undefined {
 export function allGoAfterMs({ up, told, members }: Others): number | undefined {
   if ([...up].some((node) => !told.has(node))) return undefined
   return members.every((node) => told.has(node)) ? 0 : GONE_MS
-}
-
-function majorityOf(voters: number): number {
-  return Math.floor(voters / 2) + 1
 }
