@@ -22,6 +22,7 @@ const task = (name: string, args = ''): Command => [
 const chaos = (args: string): Command => ['bin/chronik', 'chaos', ...args.split(' ')]
 
 const OPEN_FIXTURES: Command = ['node', '--test', 'verify/released/open-fixtures.ts']
+const GROWING: Command = ['node', '--test', 'verify/members/growing.ts']
 
 export const PARTS: readonly Part[] = [
   {
@@ -87,6 +88,12 @@ export const PARTS: readonly Part[] = [
     what: 'classic, consumer and share groups under failovers, pauses and migration in the simulation',
     full: [task('sim', '--mode groups --seeds 1000'), task('sim', '--mode groups --bugs')],
     sample: [task('sim', '--mode groups --seeds 100 --minutes 0.4')],
+  },
+  {
+    name: 'growing',
+    what: 'clusters grow and shrink: in simulated time, and as real processes on data of the last release',
+    full: [GROWING, ['node', '--test', 'verify/members/processes.ts']],
+    sample: [GROWING],
   },
   {
     name: 'storage',

@@ -9,6 +9,7 @@ import { isUndecided } from '../../src/controller/commands.ts'
 import type { MetadataView } from '../../src/controller/metadata-view.ts'
 import { replaceDisks } from '../../src/server/testing/lost-disks.ts'
 import { SIM_SECRET, SimCluster } from '../../src/server/testing/sim-cluster.ts'
+import { LocalStore } from '../../src/storage/local-store.ts'
 
 const SEED = Number(process.env['SEED'] ?? 1)
 const HOSTS = [1, 2, 3, 4, 5, 6, 7]
@@ -66,13 +67,19 @@ class Scaled {
   }
 }
 
-test('1, 3, 5 and 3 nodes again, with every founder replaced: each record is there once, and no produce fails', async () => {
+test('1, 3, 5 and 3 nodes again, with every founder replaced: each record is there once, and no produce fails', async (t) => {
   const scaled = new Scaled(1)
   const { cluster } = scaled
   scaled.change(1, { cluster: undefined })
+  // The oldest standalone nodes wrote no descriptors.
+  const create: LocalStore['create'] = Reflect.get(LocalStore.prototype, 'create')
+  t.mock.method(LocalStore.prototype, 'create', function (this: LocalStore, ...[id, log]: Parameters<typeof create>) {
+    return create.call(this, id, { ...log, descriptor: new Uint8Array() })
+  })
   await cluster.boot(1)
   await cluster.create('t', { partitions: 2 })
   await cluster.stop(1)
+  t.mock.restoreAll()
   scaled.change(1, { cluster: { raft: cluster.raftAddress(1), secret: SIM_SECRET } })
   await cluster.boot(1)
 
