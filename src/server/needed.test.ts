@@ -71,5 +71,8 @@ test('during a change of voters, a replica is needed if either of its sets needs
   const joint = { nodeId: asNodeId(1), sets: [ids('123'), ids('124')] }
   assert.equal(needInEachSet(joint, log('234'), nodes('234')), 'spare')
   assert.equal(needInEachSet(joint, log('234', { inSync: '23' }), nodes('234')), 'needed')
-  assert.equal(needInEachSet({ ...joint, sets: [ids('123'), ids('234')] }, log('234'), nodes('23')), 'spare')
+  assert.equal(
+    needInEachSet({ ...joint, sets: [ids('123'), ids('234')] }, log('234'), nodes('23')),
+    'spare',
+  )
 })

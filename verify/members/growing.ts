@@ -73,9 +73,13 @@ test('1, 3, 5 and 3 nodes again, with every founder replaced: each record is the
   scaled.change(1, { cluster: undefined })
   // The oldest standalone nodes wrote no descriptors.
   const create: LocalStore['create'] = Reflect.get(LocalStore.prototype, 'create')
-  t.mock.method(LocalStore.prototype, 'create', function (this: LocalStore, ...[id, log]: Parameters<typeof create>) {
-    return create.call(this, id, { ...log, descriptor: new Uint8Array() })
-  })
+  t.mock.method(
+    LocalStore.prototype,
+    'create',
+    function (this: LocalStore, ...[id, log]: Parameters<typeof create>) {
+      return create.call(this, id, { ...log, descriptor: new Uint8Array() })
+    },
+  )
   await cluster.boot(1)
   await cluster.create('t', { partitions: 2 })
   await cluster.stop(1)
@@ -96,7 +100,9 @@ test('1, 3, 5 and 3 nodes again, with every founder replaced: each record is the
 
   await cluster.join(2, 3)
   const wider = [0, 1].map((partition) => ({ topic: 't', partition, replicas: [1, 2, 3] }))
-  await cluster.settle(scaled.metadata.alterReassignments(wider, { allowReplicationFactorChange: true }))
+  await cluster.settle(
+    scaled.metadata.alterReassignments(wider, { allowReplicationFactorChange: true }),
+  )
   const voters = (): number => scaled.metadata.image.metadataGroup?.voters.length ?? 1
   await cluster.until('three nodes vote', () => voters() === 3, 60_000)
   await scaled.settled()
@@ -115,11 +121,17 @@ test('1, 3, 5 and 3 nodes again, with every founder replaced: each record is the
   const consumer = new Consumer(client)
   consumer.assign([0, 1].map((partition) => ({ topic: 't', partition, from: 'beginning' })))
   const read: number[] = []
-  for (let records; (records = await cluster.settle(consumer.poll(1_000))).length > 0; ) {
+  for (let records; (records = await cluster.settle(consumer.poll(1_000))).length > 0;) {
     read.push(...records.map(({ value }) => Number(Buffer.from(value!).toString())))
   }
-  assert.deepEqual(read.toSorted((a, b) => a - b), [...sent.keys()])
-  assert.deepEqual([...scaled.metadata.image.members.keys()].toSorted((a, b) => a - b), [3, 4, 5])
+  assert.deepEqual(
+    read.toSorted((a, b) => a - b),
+    [...sent.keys()],
+  )
+  assert.deepEqual(
+    [...scaled.metadata.image.members.keys()].toSorted((a, b) => a - b),
+    [3, 4, 5],
+  )
   assert.match(await cluster.refusal(1), /NodeRemovedError: node 1 was removed/)
 })
 
@@ -155,7 +167,10 @@ test('with one command line for all, the listed nodes found, others join, and a 
     scaled.change(host, { nodeId: undefined, cluster: { ...own, peers, join: peers } })
   }
   await cluster.boot(1, 2, 3, 4)
-  assert.deepEqual(cluster.up.map((host) => cluster.node(host).nodeId), [1, 2, 3, 4])
+  assert.deepEqual(
+    cluster.up.map((host) => cluster.node(host).nodeId),
+    [1, 2, 3, 4],
+  )
   await scaled.retire(4)
   await cluster.boot(4)
   assert.equal(cluster.node(4).nodeId, 5)

@@ -56,69 +56,90 @@ async function machines(t: TestContext) {
   })
   const secret = path.join(root, 'secret')
   writeFileSync(secret, 'n4bQgYhMfWWaL+qgxVrQFQ', { mode: 0o600 })
-  const address = (offset: number) => (machine: number) => `127.0.0.1:${base + 3 * machine + offset}`
+  const address = (offset: number) => (machine: number) =>
+    `127.0.0.1:${base + 3 * machine + offset}`
   const [kafka, http, raft] = [address(0), address(1), address(2)]
   const start = (machine: number, flags: readonly string[], program = TODAY): NodeProcess => {
     const own = ['--data-dir', path.join(root, String(machine)), '--kafka', kafka(machine)]
     const small = ['--set', 'offsets.topic.num.partitions=3']
-    started.push(new NodeProcess(program, ['start', ...own, '--http', http(machine), ...small, ...flags]))
+    started.push(
+      new NodeProcess(program, ['start', ...own, '--http', http(machine), ...small, ...flags]),
+    )
     return started.at(-1)!
   }
   const listening = (machine: number) => ['--raft', raft(machine), '--cluster-secret-file', secret]
   const run = (machine: number, line: string, input = ''): string => {
-    const env = { ...process.env, CHRONIK_BOOTSTRAP: kafka(machine), CHRONIK_CLUSTER_HTTP: http(machine) }
-    const done = spawnSync(TODAY, line.split(' '), { env, input, encoding: 'utf8', timeout: 120_000 })
+    const env = {
+      ...process.env,
+      CHRONIK_BOOTSTRAP: kafka(machine),
+      CHRONIK_CLUSTER_HTTP: http(machine),
+    }
+    const done = spawnSync(TODAY, line.split(' '), {
+      env,
+      input,
+      encoding: 'utf8',
+      timeout: 120_000,
+    })
     assert.equal(done.status, 0, `${line}: ${done.stdout}${done.stderr}`)
     return done.stdout
   }
-  const join = (machine: number, through: string) => start(machine, [...listening(machine), '--join', through])
+  const join = (machine: number, through: string) =>
+    start(machine, [...listening(machine), '--join', through])
   return { kafka, raft, start, listening, run, join }
 }
 
 const READY = /is ready/
 
-test('a standalone node of the last release grows to five nodes, and shrinks to three others', options, async (t) => {
-  const { kafka, raft, start, listening, run, join } = await machines(t)
-  const old = await start(1, [], `${releasedBuild(LATEST_RELEASE)}/bin/chronik`).says(READY)
-  run(1, 'topic create t --partitions 1')
-  run(1, 'produce t', 'a\n')
-  await old.stop()
-  const first = await start(1, listening(1)).says(READY)
-  run(1, 'cluster upgrade')
-  await join(2, kafka(1)).says(/not the Raft port/)
-  const second = await join(2, raft(1)).says(/node 2, is ready/)
-  const third = await join(3, raft(2)).says(/node 3, is ready/)
-  run(1, 'topic alter t --replication-factor 3')
-  run(1, 'cluster reassignments --wait')
-  run(3, 'produce t', 'b\n')
-  await Promise.all([join(4, raft(1)).says(READY), join(5, raft(3)).says(READY)])
+test(
+  'a standalone node of the last release grows to five nodes, and shrinks to three others',
+  options,
+  async (t) => {
+    const { kafka, raft, start, listening, run, join } = await machines(t)
+    const old = await start(1, [], `${releasedBuild(LATEST_RELEASE)}/bin/chronik`).says(READY)
+    run(1, 'topic create t --partitions 1')
+    run(1, 'produce t', 'a\n')
+    await old.stop()
+    const first = await start(1, listening(1)).says(READY)
+    run(1, 'cluster upgrade')
+    await join(2, kafka(1)).says(/not the Raft port/)
+    const second = await join(2, raft(1)).says(/node 2, is ready/)
+    const third = await join(3, raft(2)).says(/node 3, is ready/)
+    run(1, 'topic alter t --replication-factor 3')
+    run(1, 'cluster reassignments --wait')
+    run(3, 'produce t', 'b\n')
+    await Promise.all([join(4, raft(1)).says(READY), join(5, raft(3)).says(READY)])
 
-  run(3, 'cluster remove 1 --yes')
-  await first.says(/node 1 was removed from its cluster and can be switched off/)
-  assert.equal(await first.stop(), 0)
-  assert.equal(await start(1, listening(1)).exited, 2)
-  await second.stop('SIGKILL')
-  run(4, 'cluster remove 2 --yes')
-  await third.stop('SIGKILL')
-  await join(3, raft(2)).says(/node 3, is ready/)
-  run(5, 'produce t', 'c\n')
-  assert.equal(run(3, 'consume t --until-end'), 'a\nb\nc\n')
-  await join(2, raft(1)).says(/node 6, is ready/)
-})
+    run(3, 'cluster remove 1 --yes')
+    await first.says(/node 1 was removed from its cluster and can be switched off/)
+    assert.equal(await first.stop(), 0)
+    assert.equal(await start(1, listening(1)).exited, 2)
+    await second.stop('SIGKILL')
+    run(4, 'cluster remove 2 --yes')
+    await third.stop('SIGKILL')
+    await join(3, raft(2)).says(/node 3, is ready/)
+    run(5, 'produce t', 'c\n')
+    assert.equal(run(3, 'consume t --until-end'), 'a\nb\nc\n')
+    await join(2, raft(1)).says(/node 6, is ready/)
+  },
+)
 
-test('a cluster that the last release formed refuses joins until its upgrade', options, async (t) => {
-  const { raft, start, listening, run, join } = await machines(t)
-  const peers = [1, 2, 3].map((id) => `${id}@${raft(id)}`).join()
-  const founder = (id: number, program?: string) =>
-    start(id, ['--node-id', String(id), '--peers', peers, ...listening(id)], program).says(READY)
-  const program = `${releasedBuild(LATEST_RELEASE)}/bin/chronik`
-  const old = await Promise.all([1, 2, 3].map((id) => founder(id, program)))
-  await join(4, raft(1)).says(/runs a version of Chronik that nodes cannot join/)
-  for (const [i, node] of old.entries()) {
-    await node.stop()
-    await founder(i + 1)
-  }
-  await join(4, raft(1)).says(/at feature level 6.*chronik cluster upgrade/)
-  run(1, 'cluster upgrade')
-  await join(4, raft(1)).says(/node 4, is ready/)
-})
+test(
+  'a cluster that the last release formed refuses joins until its upgrade',
+  options,
+  async (t) => {
+    const { raft, start, listening, run, join } = await machines(t)
+    const peers = [1, 2, 3].map((id) => `${id}@${raft(id)}`).join()
+    const founder = (id: number, program?: string) =>
+      start(id, ['--node-id', String(id), '--peers', peers, ...listening(id)], program).says(READY)
+    const program = `${releasedBuild(LATEST_RELEASE)}/bin/chronik`
+    const old = await Promise.all([1, 2, 3].map((id) => founder(id, program)))
+    await join(4, raft(1)).says(/runs a version of Chronik that nodes cannot join/)
+    for (const [i, node] of old.entries()) {
+      await node.stop()
+      await founder(i + 1)
+    }
+    await join(4, raft(1)).says(/at feature level 6.*chronik cluster upgrade/)
+    run(1, 'cluster upgrade')
+    await join(4, raft(1)).says(/node 4, is ready/)
+  },
+)

@@ -153,8 +153,8 @@ function identityProblem(
   )
   if (resident === undefined) return undefined
   return (
-    `${raft} is the address of node ${resident.nodeId}, which has another data directory. Start that node with its own directory. ` +
-    `If the directory is permanently lost, add --lost-directory ${resident.directoryId}, or remove node ${resident.nodeId} first.`
+    `${raft} is the address of node ${resident.nodeId}, which has another data directory. Start that node with its own directory, ` +
+    `give this one another address, or remove node ${resident.nodeId} first.`
   )
 }
 
