@@ -9,13 +9,18 @@ import { offsetsOfLastUncommitted } from '../client/last-uncommitted.ts'
 import type { StartFrom, TopicPartition } from '../client/partition-offsets.ts'
 import { wholeNumber } from '../base/given-values.ts'
 import { type AccessOptions, timeMs, timeoutMsOf } from './cluster-access.ts'
+import type { AdminAccess } from './admin-client.ts'
+import type { ConsumeDecoding } from './consume/decoding.ts'
+import { whereFilter, type WhereOptions } from './consume/where.ts'
 import type { DataWorld } from './data-world.ts'
 import { Failure, usage } from '../base/failure.ts'
 import { parseTemplate, render } from './record-template.ts'
-import { lineFromRecord } from './record-text.ts'
+import { lineFromRecord, type PrintedRecord } from './record-text.ts'
 import { suggested } from './suggestion.ts'
 
-export interface ConsumeOptions extends AccessOptions {
+export interface ConsumeOptions extends AccessOptions, AdminAccess, WhereOptions {
+  readonly decode?: boolean
+  readonly rawKeys?: boolean
   readonly regex?: boolean
   readonly from?: string
   readonly partition?: readonly string[]
@@ -60,7 +65,9 @@ export interface Plan {
   readonly group: string | undefined
   readonly share: SharePlan | undefined
   readonly isolation: Isolation
-  readonly print: (record: ConsumedRecord) => Uint8Array
+  readonly decoding?: ConsumeDecoding
+  readonly matches: (record: PrintedRecord) => boolean
+  readonly print: (record: PrintedRecord) => Uint8Array
   readonly quiet: boolean
   readonly timeoutMs: number
 }
@@ -77,6 +84,7 @@ export function planOf(topics: readonly string[], given: ConsumeOptions, world: 
       'with --group, --from must be beginning or end; it applies only to partitions that have no committed offset',
     )
   }
+  if (given.rawKeys === true && given.decode !== true) throw usage('--raw-keys needs --decode')
   return {
     topics: [...new Set(topics)],
     regex: given.regex === true,
@@ -88,6 +96,7 @@ export function planOf(topics: readonly string[], given: ConsumeOptions, world: 
     share: shareOf(given, world),
     isolation:
       given.uncommitted === true ? 'read_uncommitted' : (given.isolationLevel ?? 'read_committed'),
+    matches: whereFilter(given),
     print: printerOf(given),
     quiet: given.quiet === true,
     timeoutMs: timeoutMsOf(given),
@@ -104,6 +113,11 @@ function shareOf(given: ConsumeOptions, world: DataWorld): SharePlan | undefined
   if (given.group !== undefined) throw usage('give either --group or --share')
   if (given.partition !== undefined) {
     throw usage('--partition cannot be used with --share, because the group assigns the partitions')
+  }
+  if ((given.where ?? given.whereKey) !== undefined) {
+    throw usage(
+      '--where and --where-key cannot be used with --share, because skipped records would leave the queue',
+    )
   }
   const alter = (config: string): string =>
     suggested(world, given, `group alter --config ${config}`, groupId)

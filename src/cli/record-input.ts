@@ -5,7 +5,8 @@ import type { ProducerRecord } from '../client/producer-placement.ts'
 import { Failure } from '../base/failure.ts'
 import { type JsonText, JsonValues } from './json-values.ts'
 import { linesOf } from './lines.ts'
-import { recordFromJson } from './record-text.ts'
+import type { RecordPart } from '../schemas/records/decoder.ts'
+import { type InputRecord, recordFromJson, withLine } from './record-text.ts'
 import { type Remark, type TableFormat, TableRecords } from './table-records.ts'
 import { converted, notText, TextConverter, textFrom } from './text-encoding.ts'
 
@@ -18,6 +19,13 @@ export interface InputFormat extends TableFormat {
   readonly trim: boolean
   /** Of what is text; undefined: UTF-8, or UTF-16 where it begins so. */
   readonly encoding: string | undefined
+  readonly encoder?: InputEncoder
+}
+
+export interface InputEncoder {
+  readonly parts: readonly RecordPart[]
+  /** Throws Failure for a record that does not fit, after yielding those before it. */
+  encode(records: readonly InputRecord[]): AsyncIterable<readonly InputRecord[]>
 }
 
 const CARRIAGE_RETURN = 13
@@ -39,6 +47,17 @@ export async function* inputRecords(
   format: InputFormat,
   about: { readonly isCut?: () => boolean; readonly remark?: Remark } = {},
 ): AsyncGenerator<readonly ProducerRecord[]> {
+  for await (const records of parsedRecords(input, format, about)) {
+    if (format.encoder === undefined) yield records
+    else yield* format.encoder.encode(records)
+  }
+}
+
+async function* parsedRecords(
+  input: AsyncIterable<Uint8Array>,
+  format: InputFormat,
+  about: { readonly isCut?: () => boolean; readonly remark?: Remark },
+): AsyncGenerator<readonly InputRecord[]> {
   const { isCut, remark = () => undefined } = about
   const isPlain = format.kind === undefined && !format.trim
   const converter = new TextConverter(format.encoding)
@@ -78,7 +97,7 @@ class PlainLines implements LineReader {
   take(bytes: Uint8Array): readonly ProducerRecord[] {
     this.#line++
     if (!this.#remarked) this.#look(bytes)
-    return [recordFromBytes(bytes, this.#line, this.#format)]
+    return [withLine(recordFromBytes(bytes, this.#line, this.#format), this.#line, this.#format)]
   }
 
   end(): readonly ProducerRecord[] {
@@ -138,7 +157,7 @@ class TextLines implements LineReader {
   }
 
   #fromJson({ text, line }: JsonText): ProducerRecord {
-    const record = recordFromJson(text, line, this.#format)
+    const record = withLine(recordFromJson(text, line, this.#format), line, this.#format)
     const { timestampMs = 0 } = record
     if (this.#remarked || !mayBeSeconds(timestampMs)) return record
     this.#remarked = true
@@ -158,7 +177,8 @@ class TextLines implements LineReader {
       return this.#json.take(text, this.#line).map((value) => this.#fromJson(value))
     }
     const record = recordFromBytes(Buffer.from(untrimmed), this.#line, this.#format)
-    return [{ ...record, key: trimmed(record.key), value: trimmed(record.value) }]
+    const parts = { key: trimmed(record.key), value: trimmed(record.value) }
+    return [withLine({ ...record, ...parts }, this.#line, this.#format)]
   }
 }
 

@@ -7,6 +7,7 @@ import { parsePointInTime } from '../base/point-in-time.ts'
 import { localClock } from '../env/node/dates.ts'
 import type { RecordHeader } from '../records/record-cursor.ts'
 import { Failure } from '../base/failure.ts'
+import type { DecodedParts, RecordPart } from '../schemas/records/decoder.ts'
 import { textFrom } from './text-encoding.ts'
 
 /** What holds for every record, unless it says otherwise. */
@@ -14,6 +15,26 @@ export interface RecordDefaults {
   readonly topic: string
   readonly partition: number | undefined
   readonly headers: readonly RecordHeader[]
+  /** The parts that a schema will encode. Until then they are JSON text. */
+  readonly encoder?: { readonly parts: readonly RecordPart[] }
+}
+
+export interface InputRecord extends ProducerRecord {
+  /** From 1. Only where there is an encoder, for its errors. */
+  readonly line?: number
+}
+
+/** A part that was decoded holds its JSON. */
+export interface PrintedRecord extends ConsumedRecord {
+  readonly decoded?: DecodedParts
+}
+
+export function withLine(
+  record: ProducerRecord,
+  line: number,
+  format: RecordDefaults,
+): InputRecord {
+  return format.encoder === undefined ? record : { ...record, line }
 }
 
 export interface OutputFormat {
@@ -33,6 +54,10 @@ const FIELDS: ReadonlySet<string> = new Set([
   'keyBase64',
   'value',
   'valueBase64',
+  'keySchema',
+  'keyError',
+  'valueSchema',
+  'valueError',
   'headers',
   'headersBase64',
 ])
@@ -70,10 +95,14 @@ export function recordFromJson(
   const timestampMs = timestampFrom(fields.get('timestamp'), wrong)
   const isExact = ['key', 'value', 'headers'].every((name) => isText(fields.get(name)))
   const contents = isExact ? fields : exactFields(text)
+  const partFrom = (part: RecordPart): Uint8Array | null =>
+    defaults.encoder?.parts.includes(part) === true
+      ? jsonFrom(contents, part, wrong)
+      : contentFrom(contents, part, wrong)
   return {
     topic: defaults.topic,
-    key: contentFrom(contents, 'key', wrong),
-    value: contentFrom(contents, 'value', wrong),
+    key: partFrom('key'),
+    value: partFrom('value'),
     headers: [
       ...defaults.headers,
       ...headersFrom(contents.get('headers'), wrong),
@@ -123,12 +152,30 @@ function timestampFrom(value: unknown, wrong: (what: string) => Failure): number
   throw wrong(`the timestamp ${found.message}`)
 }
 
+/** What a schema will encode. Null is a tombstone, unless `consume --decode` says that a schema produced it. */
+function jsonFrom(
+  fields: ReadonlyMap<string, unknown>,
+  name: RecordPart,
+  wrong: (what: string) => Failure,
+): Uint8Array | null {
+  if (fields.has(`${name}Base64`) || fields.has(`${name}Error`)) {
+    throw wrong(`the ${name} is raw bytes, but a schema encodes only JSON in "${name}"`)
+  }
+  const value = fields.get(name) ?? null
+  if (value === null && !fields.has(`${name}Schema`)) return null
+  return encoder.encode(JSON.stringify(value))
+}
+
 /** Text as it is, null as null, base64 from the field of that name, any other JSON value as JSON. */
 function contentFrom(
   fields: ReadonlyMap<string, unknown>,
   name: 'key' | 'value',
   wrong: (what: string) => Failure,
 ): Uint8Array | null {
+  if (fields.has(`${name}Schema`) && !fields.has(`${name}Error`)) {
+    const option = name === 'key' ? '--key-schema' : '--schema'
+    throw wrong(`the ${name} was decoded; give ${option} to encode it, or remove "${name}Schema"`)
+  }
   const base64 = fields.get(`${name}Base64`)
   if (base64 !== undefined) {
     if (typeof base64 !== 'string') throw wrong(`${name}Base64 must be a string`)
@@ -182,7 +229,7 @@ function headersFrom(value: unknown, wrong: (what: string) => Failure): RecordHe
 }
 
 /** What `consume` prints for a record, with its line feed. */
-export function lineFromRecord(record: ConsumedRecord, format: OutputFormat): Uint8Array {
+export function lineFromRecord(record: PrintedRecord, format: OutputFormat): Uint8Array {
   if (format.json) return encoder.encode(`${jsonFromRecord(record)}\n`)
   const value = record.value ?? new Uint8Array(0)
   const parts = [value, encoder.encode('\n')]
@@ -193,8 +240,31 @@ export function lineFromRecord(record: ConsumedRecord, format: OutputFormat): Ui
 }
 
 /** A record as a JSON object in one line, without a line feed. */
-export function jsonFromRecord(record: ConsumedRecord): string {
-  return JSON.stringify(toJson(record))
+export function jsonFromRecord(record: PrintedRecord): string {
+  const { topic, partition, offset, timestampMs: timestamp, decoded, headers } = record
+  if (decoded === undefined) return JSON.stringify(toJson(record))
+  const members = [
+    membersOf({ topic, partition, offset, timestamp }),
+    decodedMembers(record, 'key'),
+    decodedMembers(record, 'value'),
+    ...(headers.length === 0 ? [] : [membersOf(headersTo(headers))]),
+  ]
+  return `{${members.join()}}`
+}
+
+const membersOf = (object: object): string => JSON.stringify(object).slice(1, -1)
+
+/** The decoded JSON is inserted as text, which keeps its numbers exact. */
+function decodedMembers(record: PrintedRecord, name: RecordPart): string {
+  const part = record.decoded?.[name]
+  if (part === undefined) return membersOf(contentTo(name, record[name]))
+  const { schemaId, schema, message, json, error } = part
+  const about = membersOf({
+    [`${name}Schema`]: { ...schemaId, type: schema?.type, message },
+    [`${name}Error`]: error,
+  })
+  if (json !== undefined) return `"${name}":${json},${about}`
+  return `"${name}Base64":"${Buffer.from(record[name] ?? []).toString('base64')}",${about}`
 }
 
 function toJson(record: ConsumedRecord): Record<string, unknown> {

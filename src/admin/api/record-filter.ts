@@ -37,10 +37,20 @@ export function recordFilter(query: FilterQuery): Filter {
     filters.push((record) => holds(record.value) || holds(record.key))
   }
   if (jsonPath !== undefined) {
-    const path = stepsOf(jsonPath)
-    filters.push(({ value }) => value !== null && hasField(value, path, jsonValue))
+    const holds = fieldFilter(jsonPath, jsonValue, 'jsonPath')
+    filters.push(({ value }) => holds(value))
   }
   return (record) => filters.every((filter) => filter(record))
+}
+
+/** Whether JSON has a field at `path`, with the value `wanted` if given. Throws ApiError `BAD_REQUEST`, which names `place`. */
+export function fieldFilter(
+  path: string,
+  wanted: string | undefined,
+  place: string,
+): (json: Uint8Array | null) => boolean {
+  const steps = path === '.' ? [] : stepsOf(path, place)
+  return (json) => json !== null && hasField(json, steps, wanted)
 }
 
 /** Without a text, everything is equal to it. */
@@ -54,13 +64,13 @@ const bufferOf = (bytes: Uint8Array): Buffer =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
 
 /** `items[0]["unit.price"]` is `items`, `0`, `unit.price`. A leading `$` is optional. */
-function stepsOf(path: string): string[] {
+function stepsOf(path: string, place: string): string[] {
   const bare = path.replace(/^\$(?=[.[])/, '')
   const text = /^[.[]/.test(bare) ? bare : `.${bare}`
   const found = [...text.matchAll(/\.([^.[\]]+)|\[(\d+)\]|\["((?:[^"\\]|\\.)*)"\]/gy)]
   if (found.map(([whole]) => whole).join('') !== text) {
     const examples = 'order.id, items[0].sku or ["name.with.dots"]'
-    throw new ApiError('BAD_REQUEST', `jsonPath is not a valid path: write it like ${examples}`)
+    throw new ApiError('BAD_REQUEST', `${place} is not a valid path: write it like ${examples}`)
   }
   return found.map(
     ([, name, index, quoted = '']) => name ?? index ?? quoted.replace(/\\(.)/g, '$1'),
@@ -69,7 +79,7 @@ function stepsOf(path: string): string[] {
 
 function hasField(bytes: Uint8Array, path: readonly string[], wanted: string | undefined): boolean {
   const text = bufferOf(bytes).toString('utf8').trimStart()
-  if (!text.startsWith('{') && !text.startsWith('[')) return false
+  if (path.length > 0 && !text.startsWith('{') && !text.startsWith('[')) return false
   const field = fieldAt(parsed(text), path)
   if (field === undefined || wanted === undefined) return field !== undefined
   if (typeof field === 'string') return field === wanted

@@ -6,6 +6,7 @@ import type { Cluster } from '../../client/cluster.ts'
 import { Consumer, type ConsumedRecord } from '../../client/consumer.ts'
 import { GroupConsumer } from '../../client/group-consumer.ts'
 import { findOffsets, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
+import { withHttp } from '../admin-client.ts'
 import { collect, withAccess, withCluster } from '../cluster-access.ts'
 import { type ConsumeOptions, partitionsOf, type Plan, planOf, startsOf } from '../consume-plan.ts'
 import { PendingOffsetsWait } from '../consume/pending-offsets.ts'
@@ -30,6 +31,9 @@ accepted once it is printed. --exec runs a program for each record instead, with
 environment. Exit code 0 accepts the record, ${REJECT_EXIT_CODE} rejects it for good, and any other releases it for another attempt.
 The record's lock is renewed while the program runs. Put --exec last, followed by -- if the program has options.
 
+With --decode, keys and values that name a schema of the registry (at --http) are printed as JSON, and others unchanged. One that cannot
+be decoded is printed unchanged with a warning, and the exit code is 1. --where selects by a field of a decoded or plain JSON value.
+
 Dates are in local time unless they include a time zone: 2026-01-31, "2026-01-31 12:00", 2026-01-31T12:00:00Z, yesterday, now, -1h.
 A bare number is an offset. For Unix time in seconds (10 digits) or milliseconds (13 digits), write timestamp:1769860800.
 
@@ -42,6 +46,7 @@ Examples:
   chronik consume orders --from -1h --until-end
   chronik consume orders payments --from -10 --format '%d %t %k %v\\n'
   chronik consume orders --from end --json | jq .value
+  chronik consume orders --decode --where 'items[0].sku=A-7'
   chronik consume orders --group billing --max 100
   chronik consume jobs --share workers --exec -- ./resize.sh --width 800`
 
@@ -82,7 +87,7 @@ function refuseOptionsAfterExec(args: readonly string[]): void {
 }
 
 export function command(world: () => DataWorld = realDataWorld): Command {
-  return withAccess(withTarget(new ConsumeCommand('consume'), 'topic', { many: true }))
+  return withHttp(withAccess(withTarget(new ConsumeCommand('consume'), 'topic', { many: true })))
     .description('Prints the records of a topic.')
     .option('-r, --regex', 'treat the topics as regular expressions that must match the whole name')
     .option(
@@ -110,6 +115,18 @@ export function command(world: () => DataWorld = realDataWorld): Command {
         .conflicts('uncommitted')
         .hideHelp(),
     )
+    .option('--decode', 'print Avro, Protobuf and JSON Schema records as JSON')
+    .option('--raw-keys', 'with --decode: decode only the values')
+    .option(
+      '--where <path=value>',
+      'print only records with this field in the value; may be repeated',
+      collect,
+    )
+    .option(
+      '--where-key <path=value>',
+      'the same for the key; the path . is the whole key',
+      collect,
+    )
     .option('--json', 'print JSON lines')
     .option('-K, --print-keys', 'print the key before the value')
     .option('-k, --key-separator <text>', 'separator between key and value (default: a tab)')
@@ -123,42 +140,50 @@ export function command(world: () => DataWorld = realDataWorld): Command {
       if (typeof from === 'object' && 'timestampMs' in from && !plan.quiet) {
         here.say(`starting at ${formatLocalTime(from.timestampMs)}`)
       }
-      await withCluster(here, given, async (cluster) => {
-        const partitions = await partitionsOf(cluster, plan, suggested(here, given, 'topic list'))
-        const { share } = plan
-        if (share !== undefined) {
-          const startEarliest = (names: readonly string[]): string => {
-            const named = names.map((name) => `--topic ${name}`).join(' ')
-            const reset = `group reset-offsets ${named} --to-earliest --execute`
-            return suggested(here, given, reset, share.groupId)
-          }
-          return new ShareWorker({
-            world: here,
-            cluster,
-            plan,
-            share,
-            partitions,
-            startEarliest,
-          }).run()
-        }
-        try {
-          const ends = await endsOf(here, cluster, { plan, given }, partitions)
-          await consume(here, cluster, { plan, given }, partitions, ends)
-        } catch (error) {
-          if (!(error instanceof KafkaError) || error.error !== 'OFFSET_OUT_OF_RANGE') throw error
-          const [topic = '', other] = topicsOf(partitions)
-          const describe = suggested(
-            here,
-            given,
-            'topic describe',
-            other === undefined ? topic : 'TOPIC',
-          )
-          throw new Failure(`${error.message} (${describe} shows the valid offsets)`, {
-            cause: error,
-          })
-        }
-      })
+      if (given.decode !== true) return run(here, plan, given)
+      const { ConsumeDecoding } = await import('../consume/decoding.ts')
+      const decoding = await ConsumeDecoding.open(here, given)
+      await run(here, { ...plan, decoding }, given).finally(() => decoding.close())
+      decoding.failIfIncomplete()
     })
+}
+
+async function run(here: DataWorld, plan: Plan, given: ConsumeOptions): Promise<void> {
+  await withCluster(here, given, async (cluster) => {
+    const partitions = await partitionsOf(cluster, plan, suggested(here, given, 'topic list'))
+    const { share } = plan
+    if (share !== undefined) {
+      const startEarliest = (names: readonly string[]): string => {
+        const named = names.map((name) => `--topic ${name}`).join(' ')
+        const reset = `group reset-offsets ${named} --to-earliest --execute`
+        return suggested(here, given, reset, share.groupId)
+      }
+      return new ShareWorker({
+        world: here,
+        cluster,
+        plan,
+        share,
+        partitions,
+        startEarliest,
+      }).run()
+    }
+    try {
+      const ends = await endsOf(here, cluster, { plan, given }, partitions)
+      await consume(here, cluster, { plan, given }, partitions, ends)
+    } catch (error) {
+      if (!(error instanceof KafkaError) || error.error !== 'OFFSET_OUT_OF_RANGE') throw error
+      const [topic = '', other] = topicsOf(partitions)
+      const describe = suggested(
+        here,
+        given,
+        'topic describe',
+        other === undefined ? topic : 'TOPIC',
+      )
+      throw new Failure(`${error.message} (${describe} shows the valid offsets)`, {
+        cause: error,
+      })
+    }
+  })
 }
 
 /** Where --until-end stops, by `keyOf`. Says so if an open transaction hides later records. */
@@ -243,12 +268,16 @@ async function print(
   while (count < plan.max && !stopped()) {
     const next = new Map<string, TopicPartition & { offset: number }>()
     const lines: Uint8Array[] = []
-    for (const record of await source.poll(POLL_MS)) {
+    const records = (await source.poll(POLL_MS)).filter(
+      (record) => record.offset < (endOf.get(keyOf(record)) ?? Infinity),
+    )
+    for (const record of (await plan.decoding?.decode(records)) ?? records) {
       if (count >= plan.max) break
-      if (record.offset >= (endOf.get(keyOf(record)) ?? Infinity)) continue
-      lines.push(plan.print(record))
       const { topic, partition, offset } = record
       next.set(keyOf(record), { topic, partition, offset: offset + 1 })
+      if (!plan.matches(record)) continue
+      plan.decoding?.report(record)
+      lines.push(plan.print(record))
       count++
     }
     if (lines.length > 0) await world.output.write(Buffer.concat(lines))

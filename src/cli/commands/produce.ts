@@ -8,14 +8,8 @@ import { CODECS, type Codec } from '../../records/codecs.ts'
 import { DiskError } from '../../env/disk.ts'
 import { RepeatableInput } from '../../env/node/repeatable-input.ts'
 import { positive, wholeNumber } from '../../base/given-values.ts'
-import {
-  assignment,
-  type AccessOptions,
-  collect,
-  timeoutMsOf,
-  withAccess,
-  withCluster,
-} from '../cluster-access.ts'
+import { withHttp } from '../admin-client.ts'
+import { assignment, collect, timeoutMsOf, withAccess, withCluster } from '../cluster-access.ts'
 import type { DataWorld } from '../data-world.ts'
 import { Failure, usage } from '../../base/failure.ts'
 import { REPEAT_MS } from '../../env/node/signals.ts'
@@ -26,11 +20,12 @@ import {
   TRANSACTIONAL_ID_PREFIX,
   type TransactionPlan,
 } from '../produce/in-transaction.ts'
+import type { EncodingOptions } from '../produce/encoding.ts'
 import { checkInputFile, InputSender } from '../produce/input-sender.ts'
 import { type InputFormat, takesAnything } from '../record-input.ts'
 import { suggested } from '../suggestion.ts'
 
-interface Given extends AccessOptions {
+interface Given extends EncodingOptions {
   readonly keySeparator?: string
   readonly json?: boolean
   readonly csv?: boolean
@@ -47,7 +42,6 @@ interface Given extends AccessOptions {
   readonly transaction?: boolean
   readonly transactionalId?: string
   readonly transactionTimeout?: string
-  readonly quiet?: boolean
 }
 
 /** The protocol has 32 bits for a timeout. */
@@ -63,6 +57,9 @@ With --csv, the header names the columns, and each row becomes an object such as
 because 1.234 means different numbers in different locales. Empty rows and columns are skipped, and so is a title above the header, with
 a warning. If the header or the end of the table is ambiguous, the command fails and names the line.
 
+With --schema, each line, CSV row or --json "value" is encoded with the subject's schema (Avro, Protobuf or JSON Schema), after its
+schema id. CSV cells are converted to the types of their fields. The registry is reached at --http.
+
 Text must be UTF-8, or UTF-16 as Windows writes it; use --encoding for other encodings. Invalid text is refused with its line number.
 
 A file is validated first: if any line is invalid, nothing is written.
@@ -77,12 +74,13 @@ Examples:
   echo hello | chronik produce greetings
   chronik produce orders --key-separator : < orders.txt
   chronik produce orders orders.csv --csv --key-column id
+  chronik produce orders orders.jsonl --schema orders-value
   chronik produce orders orders.txt --transaction
   chronik consume orders --json --until-end | chronik produce copy --json`
 
 export function command(world: () => DataWorld = realDataWorld): Command {
   const note = '; created if auto.create.topics.enable is true'
-  return withAccess(withTarget(new Command('produce'), 'topic', { note }))
+  return withHttp(withAccess(withTarget(new Command('produce'), 'topic', { note })))
     .description('Sends lines to a topic, one record each.')
     .argument('[file]', 'the file to send (default: standard input)')
     .option('-k, --key-separator <text>', 'split each line into key and value at this text')
@@ -95,6 +93,12 @@ export function command(world: () => DataWorld = realDataWorld): Command {
       'with --csv: the line with the column names (default: detected)',
     )
     .option('--last-line <number>', 'with --csv: the last line of the table, or end')
+    .option('--schema <subject>', "encode the values with this subject's schema")
+    .option('--schema-version <number>', 'with --schema: the version (default: latest)')
+    .option('--message <name>', 'with --schema: the Protobuf message (default: the first)')
+    .option('--key-schema <subject>', "encode the keys with this subject's schema")
+    .option('--key-schema-version <number>', 'with --key-schema: the version (default: latest)')
+    .option('--key-message <name>', 'with --key-schema: the Protobuf message (default: the first)')
     .option('--trim', 'read lines as text: trim white space and skip blank lines')
     .option(
       '--encoding <name>',
@@ -125,18 +129,42 @@ export function command(world: () => DataWorld = realDataWorld): Command {
     .option('-q, --quiet', 'print only warnings and errors')
     .addHelpText('after', helpEnd)
     .action(async (topic: string, file: string | undefined, given: Given) => {
-      const format = formatOf(topic, given)
+      checkSchemaOptions(given)
+      const plain = formatOf(topic, given)
       const here = file === undefined ? world() : readingFrom(file, world())
       const transaction = transactionOf(here, given)
-      if (here.inputFile !== undefined && !takesAnything(format)) {
-        await checkInputFile(here, format, given.quiet === true)
+      const encoder =
+        (given.schema ?? given.keySchema) === undefined
+          ? undefined
+          : await (
+              await import('../produce/encoding.ts')
+            ).ProduceEncoding.open(here, given, plain.kind)
+      const format = encoder === undefined ? plain : { ...plain, encoder }
+      try {
+        if (here.inputFile !== undefined && !takesAnything(format)) {
+          await checkInputFile(here, format, given.quiet === true)
+        }
+        await withCluster(here, given, (cluster) =>
+          transaction === undefined
+            ? produceLines(here, cluster, given, format)
+            : produceInTransaction(here, cluster, format, transaction),
+        )
+      } finally {
+        await encoder?.close()
       }
-      await withCluster(here, given, (cluster) =>
-        transaction === undefined
-          ? produceLines(here, cluster, given, format)
-          : produceInTransaction(here, cluster, format, transaction),
-      )
     })
+}
+
+function checkSchemaOptions(given: Given): void {
+  if (given.schema === undefined && (given.schemaVersion ?? given.message) !== undefined)
+    throw usage('--schema-version and --message need --schema')
+  if (given.keySchema === undefined && (given.keySchemaVersion ?? given.keyMessage) !== undefined)
+    throw usage('--key-schema-version and --key-message need --key-schema')
+  if (
+    given.keySchema !== undefined &&
+    (given.json ?? given.keySeparator ?? given.keyColumn) === undefined
+  )
+    throw usage('--key-schema needs keys; give --key-separator, --key-column or --json')
 }
 
 function readingFrom(path: string, world: DataWorld): DataWorld {
@@ -172,7 +200,7 @@ function formatOf(topic: string, given: Given): InputFormat {
   if (delimiter !== undefined && delimiter.length !== 1)
     throw usage('--delimiter must be a single character')
   if ((json || csv) && trim) throw usage('--json and --csv already trim white space; omit --trim')
-  if (encoding !== undefined && !json && !csv && !trim) {
+  if (encoding !== undefined && !json && !csv && !trim && given.schema === undefined) {
     throw usage(
       '--encoding needs --trim, --json or --csv; without them, lines are sent as raw bytes',
     )
@@ -189,7 +217,7 @@ function formatOf(topic: string, given: Given): InputFormat {
     keyColumn,
     delimiter,
     ...tableLinesOf(given),
-    trim,
+    trim: trim || (kind === undefined && given.schema !== undefined),
     encoding,
     keySeparator,
     partition: index,

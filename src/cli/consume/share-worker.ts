@@ -1,6 +1,7 @@
 // `chronik consume --share`: a worker of a queue. It accepts a record only after printing it, or after a command has processed it.
 
 import { Failure } from '../../base/failure.ts'
+import { visibleText } from '../../base/visible-text.ts'
 import { isTransient } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
@@ -12,6 +13,7 @@ import { REPEAT_MS } from '../../env/node/signals.ts'
 import { plural } from '../amounts.ts'
 import type { Plan, SharePlan } from '../consume-plan.ts'
 import type { DataWorld } from '../data-world.ts'
+import type { PrintedRecord } from '../record-text.ts'
 import { type QueueNoticeOptions, QueueNotices } from './queue-notices.ts'
 
 /** EX_DATAERR of sysexits.h. Shells, interpreters and crashes do not exit with it by accident. */
@@ -112,23 +114,35 @@ export class ShareWorker {
 
   async #print(records: readonly SharedRecord[]): Promise<void> {
     const { world, plan } = this.#options
-    await world.output.write(Buffer.concat(records.map((record) => plan.print(record))))
+    const printed = await this.#decoded(records)
+    await world.output.write(Buffer.concat(printed.map((record) => plan.print(record))))
     // It is not known how many of them the reader got. Closing the session releases them all.
     if (!world.output.isClosed) await this.#acknowledge(records, 'accept')
   }
 
+  async #decoded(records: readonly SharedRecord[]): Promise<readonly PrintedRecord[]> {
+    const { decoding } = this.#options.plan
+    if (decoding === undefined) return records
+    const decoded = await decoding.decode(records)
+    for (const record of decoded) decoding.report(record)
+    return decoded
+  }
+
   async #execute(command: NonNullable<SharePlan['command']>, record: SharedRecord): Promise<void> {
     const { world, plan } = this.#options
+    const printed = (await this.#decoded([record]))[0]!
+    const error = printed.decoded?.value?.error ?? printed.decoded?.key?.error
     this.#job = world.startJob({
       program: command.program,
       args: command.args,
-      input: command.input(record),
+      input: command.input(printed),
       environment: {
         RECORD_TOPIC: record.topic,
         RECORD_PARTITION: `${record.partition}`,
         RECORD_OFFSET: `${record.offset}`,
         RECORD_TIMESTAMP: `${record.timestampMs}`,
         RECORD_DELIVERY_COUNT: `${record.deliveryCount}`,
+        ...(error === undefined ? {} : { RECORD_DECODE_ERROR: visibleText(error) }),
       },
     })
     const exit = await this.#job.exit

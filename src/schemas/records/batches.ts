@@ -19,6 +19,9 @@ export type RecordInput = string | ReadonlyMap<string, string>
 
 const CACHED_CODECS_MAX = 32
 const CACHED_CHARACTERS_MAX = 2 * 1024 * 1024
+/** A few bytes can stand for much JSON, since field names and defaults come from the schema. */
+const RECORD_CHARACTERS_MAX = 16 * 1024 * 1024
+const JOB_CHARACTERS_MAX = 4 * 1024 * 1024
 
 export class RecordBatches {
   readonly #codecs = new Map<string, RecordCodec>()
@@ -29,7 +32,20 @@ export class RecordBatches {
     payloads: readonly Uint8Array[],
   ): Promise<RecordResult<DecodedRecord>[]> {
     const codec = await this.#codec(schema)
-    return payloads.map((payload) => attempt(() => codec.decode(payload)))
+    const decode = (payload: Uint8Array): DecodedRecord => {
+      const decoded = codec.decode(payload)
+      if (decoded.json.length <= RECORD_CHARACTERS_MAX) return decoded
+      throw new TooComplexError(`its JSON has more than ${RECORD_CHARACTERS_MAX} characters`)
+    }
+    const results: RecordResult<DecodedRecord>[] = []
+    let characters = 0
+    for (const payload of payloads) {
+      const result = attempt(() => decode(payload))
+      results.push(result)
+      characters += result.ok ? result.value.json.length : result.error.length
+      if (characters >= JOB_CHARACTERS_MAX) break
+    }
+    return results
   }
 
   async encode(

@@ -10,7 +10,7 @@ import type { DecodedRecord } from './codec.ts'
  * the schema is invalid or a limit is reached. Otherwise it has one result for each record.
  */
 export interface RecordCodecs {
-  /** `payloads` come from `framedPayload`. */
+  /** `payloads` come from `framedPayload`. After about 4 MB of JSON the results end early: pass the other payloads again. */
   decode(
     schema: SchemaSource,
     payloads: readonly Uint8Array[],

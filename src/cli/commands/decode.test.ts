@@ -1,0 +1,92 @@
+// Records with schemas, end to end against a node in this process: `produce --schema`, `consume --decode` and the record browser.
+
+import assert from 'node:assert/strict'
+import { after, before, test } from 'node:test'
+import { hostPort } from '../../base/hosts.ts'
+import { Chronik } from '../../server/chronik.ts'
+import { commandsFor, type Run } from '../testing/run-command.ts'
+
+const BIG = '9007199254740993'
+const ORDER = JSON.stringify({
+  type: 'record',
+  name: 'Order',
+  fields: [
+    { name: 'id', type: 'long' },
+    { name: 'item', type: 'string' },
+  ],
+})
+
+let node: Chronik
+before(async () => {
+  node = await Chronik.start({
+    http: { host: '127.0.0.1', port: 0 },
+    config: {
+      'group.initial.rebalance.delay.ms': '0',
+      'offsets.topic.num.partitions': '1',
+      'transaction.state.log.num.partitions': '1',
+    },
+  })
+  await chronik('schema register orders-value -', ORDER)
+  await chronik('schema register orders-key - --type avro', '"string"')
+  await chronik('topic create orders --partitions 1')
+})
+after(() => node.stop())
+
+function chronik(args: string, input = ''): Promise<Run> {
+  const environment = {
+    CHRONIK_BOOTSTRAP: node.bootstrap,
+    CHRONIK_CLUSTER_HTTP: hostPort(node.http!),
+  }
+  return commandsFor(node.bootstrap)(args, { environment, input: [input] })
+}
+
+test('CSV and JSON are encoded, and an error names the line and the field', async () => {
+  const schemas = '--schema orders-value --key-schema orders-key'
+  const csv = `id,item\n${BIG},tea\n9007199254740992,milk\n`
+  const sent = await chronik(`produce orders --csv --key-column id --transaction ${schemas}`, csv)
+  assert.equal(sent.code, 0, sent.said)
+  const lines = '{"id":1,"item":"a"}\n\n{"id":"x","item":"b"}\n{"id":3,"item":"c"}\n'
+  const refused = await chronik('produce orders --schema orders-value', lines)
+  assert.match(refused.said, /line 3: the value does not match orders-value version 1: field id/)
+  assert.match(refused.said, /1 record written/)
+  const raw = await chronik('consume orders --json -e --where-key .=none')
+  assert.equal(raw.out, '')
+  const last = await chronik('consume orders --json -e --from -1')
+  assert.match(last.out, /"value":"(\\u0000){4}\\u0001\\u0002\\u0002a"/)
+})
+
+test('decoded records are filtered exactly, and can be produced again', async () => {
+  const { out } = await chronik(`consume orders --decode --json -e --where id=${BIG}`)
+  assert.equal(
+    out.replace(/^.*?"key"/, '"key"'),
+    `"key":"${BIG}","keySchema":{"id":2,"type":"AVRO"},` +
+      `"value":{"id":${BIG},"item":"tea"},"valueSchema":{"id":1,"type":"AVRO"}}\n`,
+  )
+  assert.match((await chronik('produce copy --json', out)).said, /give --key-schema/)
+  await chronik('produce copy --json --schema orders-value --key-schema orders-key', out)
+  const copy = await chronik(`consume copy --decode -K -e --where-key .=${BIG}`)
+  assert.equal(copy.out, `"${BIG}"\t{"id":${BIG},"item":"tea"}\n`)
+})
+
+test('a GUID header is followed, and records that are unframed or undecodable are kept', async () => {
+  const shown = await fetch(`http://${hostPort(node.http!)}/schema-registry/schemas/ids/1`)
+  const { guid } = (await shown.json()) as { guid: string }
+  const header = Buffer.from(`01${guid.replaceAll('-', '')}`, 'hex').toString('base64')
+  const records = [
+    { value: '\x02\x02a', headersBase64: { __value_schema_id: header } },
+    { value: 'plain' },
+    { value: '\0\0\0\0\x63?' },
+    { value: '\0\0\0\0\x01\x02' },
+  ]
+  await chronik('produce mixed --json -p 0', JSON.stringify(records))
+  const { code, out, said } = await chronik('consume mixed --decode -e')
+  assert.equal(out, '{"id":1,"item":"a"}\nplain\n\0\0\0\0\x63?\n\0\0\0\0\x01\x02\n')
+  assert.match(said, /mixed-0 offset 2 .* no schema with id 99\n.*mixed-0 offset 3/)
+  assert.deepEqual([code, /2 records could not be decoded/.test(said)], [1, true])
+})
+
+test('nothing is committed while the registry is unavailable', async () => {
+  const failed = await chronik('consume orders --decode -e --group g --http 127.0.0.1:1')
+  assert.match(failed.said, /no schema registry is available/)
+  assert.equal((await chronik('consume orders -e --group g --format %o,')).out, '0,1,3,')
+})

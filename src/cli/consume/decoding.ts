@@ -1,0 +1,87 @@
+// `chronik consume --decode`: replaces framed keys and values with their JSON. What cannot be decoded stays as it is, and is reported.
+
+import { Failure } from '../../base/failure.ts'
+import type { ConsumedRecord } from '../../client/consumer.ts'
+import {
+  type DecodedParts,
+  RecordDecoder,
+  type RecordPart,
+  schemaIdText,
+} from '../../schemas/records/decoder.ts'
+import { plural } from '../amounts.ts'
+import type { ConsumeOptions } from '../consume-plan.ts'
+import type { DataWorld } from '../data-world.ts'
+import type { PrintedRecord } from '../record-text.ts'
+import { RecordSchemas } from '../schema/record-schemas.ts'
+
+const WARNINGS_MAX = 10
+
+export class ConsumeDecoding {
+  readonly #world: DataWorld
+  readonly #schemas: RecordSchemas
+  readonly #parts: readonly RecordPart[]
+  readonly #decoder: RecordDecoder
+  #failed = 0
+
+  private constructor(world: DataWorld, schemas: RecordSchemas, parts: readonly RecordPart[]) {
+    this.#world = world
+    this.#schemas = schemas
+    this.#parts = parts
+    this.#decoder = new RecordDecoder({
+      codecs: schemas.codecs,
+      clock: world.env.clock,
+      parts,
+      resolve: (schemaId, subject) => schemas.byId(schemaId, subject),
+    })
+  }
+
+  static async open(world: DataWorld, given: ConsumeOptions): Promise<ConsumeDecoding> {
+    const parts = given.rawKeys === true ? (['value'] as const) : (['key', 'value'] as const)
+    return new ConsumeDecoding(world, await RecordSchemas.open(world, given), parts)
+  }
+
+  /** Fails if the registry is unavailable or denies access, so that none of the records is committed or accepted. */
+  async decode(records: readonly ConsumedRecord[]): Promise<PrintedRecord[]> {
+    const printed: PrintedRecord[] = []
+    while (printed.length < records.length) {
+      const rest = records.slice(printed.length)
+      const { topic } = rest[0]!
+      const end = rest.findIndex((record) => record.topic !== topic)
+      const results = await this.#decoder.decode(topic, end < 0 ? rest : rest.slice(0, end))
+      for (const [i, decoded] of results.entries()) printed.push(withJson(rest[i]!, decoded))
+    }
+    return printed
+  }
+
+  /** Call it for each record that is printed. */
+  report({ topic, partition, offset, decoded }: PrintedRecord): void {
+    const part = this.#parts.find((one) => decoded?.[one]?.error !== undefined)
+    if (part === undefined || ++this.#failed > WARNINGS_MAX) return
+    const { schemaId, error } = decoded![part]!
+    const hint = part === 'key' ? ' (if the keys have no schema, use --raw-keys)' : ''
+    this.#world.say(
+      `warning: cannot decode the ${part} at ${topic}-${partition} offset ${offset} with schema ${schemaIdText(schemaId)}: ${error}${hint}`,
+    )
+    if (this.#failed === WARNINGS_MAX) this.#world.say('further decoding errors are only counted')
+  }
+
+  /** A calling script must not mistake raw bytes for JSON. */
+  failIfIncomplete(): void {
+    if (this.#failed === 0) return
+    throw new Failure(
+      `${plural(this.#failed, 'record')} could not be decoded; the output has the raw bytes instead`,
+    )
+  }
+
+  close(): Promise<void> {
+    return this.#schemas.codecs.close()
+  }
+}
+
+function withJson(record: ConsumedRecord, decoded: DecodedParts): PrintedRecord {
+  const bytesOf = (part: RecordPart): Uint8Array | null => {
+    const json = decoded[part]?.json
+    return json === undefined ? record[part] : Buffer.from(json)
+  }
+  return { ...record, key: bytesOf('key'), value: bytesOf('value'), decoded }
+}

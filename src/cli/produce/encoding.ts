@@ -1,0 +1,143 @@
+// `chronik produce --schema`: encodes the JSON or CSV of keys and values with registered schemas, and puts the schema id before them.
+
+import { Failure, usage } from '../../base/failure.ts'
+import { wholeNumber } from '../../base/given-values.ts'
+import type { RecordInput, RecordResult } from '../../schemas/records/batches.ts'
+import { isSchemaIdHeader, type RecordPart } from '../../schemas/records/decoder.ts'
+import { frameWithSchemaId } from '../../schemas/records/framing.ts'
+import type { AdminAccess } from '../admin-client.ts'
+import type { AccessOptions } from '../cluster-access.ts'
+import type { DataWorld } from '../data-world.ts'
+import type { InputEncoder, InputFormat } from '../record-input.ts'
+import type { InputRecord } from '../record-text.ts'
+import { RecordSchemas, type SubjectSchema } from '../schema/record-schemas.ts'
+
+export interface EncodingOptions extends AccessOptions, AdminAccess {
+  readonly schema?: string
+  readonly schemaVersion?: string
+  readonly message?: string
+  readonly keySchema?: string
+  readonly keySchemaVersion?: string
+  readonly keyMessage?: string
+  readonly quiet?: boolean
+}
+
+interface Target {
+  readonly part: RecordPart
+  readonly subject: string
+  readonly schema: SubjectSchema
+  readonly message: string | undefined
+}
+
+const JOB_BYTES_MAX = 1024 * 1024
+
+export class ProduceEncoding implements InputEncoder {
+  readonly parts: readonly RecordPart[]
+  readonly #schemas: RecordSchemas
+  readonly #targets: readonly Target[]
+  readonly #kind: InputFormat['kind']
+
+  private constructor(schemas: RecordSchemas, targets: Target[], kind: InputFormat['kind']) {
+    this.parts = targets.map(({ part }) => part)
+    this.#schemas = schemas
+    this.#targets = targets
+    this.#kind = kind
+  }
+
+  static async open(
+    world: DataWorld,
+    given: EncodingOptions,
+    kind: InputFormat['kind'],
+  ): Promise<ProduceEncoding> {
+    const schemas = await RecordSchemas.open(world, given)
+    const targets: Target[] = []
+    for (const [part, prefix, subject, version = 'latest', message] of [
+      ['key', '--key-', given.keySchema, given.keySchemaVersion, given.keyMessage],
+      ['value', '--', given.schema, given.schemaVersion, given.message],
+    ] as const) {
+      if (subject === undefined) continue
+      if (subject === '') throw usage(`${prefix}schema is empty`)
+      const schema = await schemas.bySubject(
+        subject,
+        version === 'latest' ? version : wholeNumber(version, `${prefix}schema-version`, 1),
+      )
+      if (message !== undefined && schema.type !== 'PROTOBUF') {
+        throw usage(
+          `${prefix}message is for Protobuf, but the type of ${subject} is ${schema.type}`,
+        )
+      }
+      if (given.quiet !== true) {
+        world.say(`encoding ${part}s with ${subject} version ${schema.version}, id ${schema.id}`)
+      }
+      targets.push({ part, subject, schema, message })
+    }
+    return new ProduceEncoding(schemas, targets, kind)
+  }
+
+  async *encode(records: readonly InputRecord[]): AsyncGenerator<readonly InputRecord[]> {
+    for (let start = 0, end = 0; start < records.length; start = end) {
+      for (let bytes = 0; end < records.length && bytes < JOB_BYTES_MAX; end++) {
+        bytes += (records[end]!.key?.length ?? 0) + (records[end]!.value?.length ?? 0)
+      }
+      const batch = records.slice(start, end)
+      let failure: Failure | undefined
+      // Each failure cuts the batch, so the last one is that of the earliest line.
+      for (const target of this.#targets) failure = (await this.#replace(batch, target)) ?? failure
+      yield batch
+      if (failure !== undefined) throw failure
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#schemas.codecs.close()
+  }
+
+  /** Encodes one part of each record in place, and cuts `batch` before the first record that does not fit. Null stays null. */
+  async #replace(batch: InputRecord[], target: Target): Promise<Failure | undefined> {
+    const { part, subject, schema } = target
+    const indexes = [...batch.keys()].filter((i) => batch[i]![part] !== null)
+    const texts = indexes.map((i) => Buffer.from(batch[i]![part]!).toString())
+    for (const [n, result] of (await this.#encodeTexts(texts, target)).entries()) {
+      const index = indexes[n]!
+      const record = batch[index]!
+      if (!result.ok) {
+        batch.length = index
+        return new Failure(
+          `line ${record.line}: the ${part} does not match ${subject} version ${schema.version}: ${result.error}`,
+        )
+      }
+      batch[index] = {
+        ...record,
+        [part]: frameWithSchemaId(schema.id, result.value),
+        // Deserializers would prefer a copied header to the new id.
+        headers: (record.headers ?? []).filter(({ key }) => !isSchemaIdHeader(key, part)),
+      }
+    }
+    return undefined
+  }
+
+  async #encodeTexts(texts: string[], target: Target): Promise<RecordResult<Uint8Array>[]> {
+    if (target.part === 'value' && this.#kind === 'csv') {
+      const cellsOf = (row: string) => Object.entries(JSON.parse(row) as Record<string, string>)
+      return this.#run(
+        texts.map((row) => new Map(cellsOf(row))),
+        target,
+      )
+    }
+    const results = await this.#run(texts, target)
+    if (target.part === 'value' || this.#kind === 'json') return results
+    // A key in a cell or before a separator may be a string without quotes.
+    const bare = [...texts.keys()].filter((i) => !results[i]!.ok && !/^\s*[{["]/.test(texts[i]!))
+    const quoted = bare.map((i) => JSON.stringify(texts[i]))
+    for (const [n, result] of (await this.#run(quoted, target)).entries())
+      results[bare[n]!] = result
+    return results
+  }
+
+  async #run(inputs: RecordInput[], target: Target): Promise<RecordResult<Uint8Array>[]> {
+    if (inputs.length === 0) return []
+    const job = await this.#schemas.codecs.encode(target.schema, inputs, target.message)
+    if (job.ok) return job.value
+    throw new Failure(`cannot encode with ${target.subject}: ${job.problem.message}`)
+  }
+}

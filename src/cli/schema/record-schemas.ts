@@ -1,0 +1,96 @@
+// What `consume --decode` and `produce --schema` need of the registry: schemas with their references, and the thread that runs codecs.
+
+import { usage } from '../../base/failure.ts'
+import { isLoopback } from '../../base/hosts.ts'
+import { callHttp } from '../../env/node/http-client.ts'
+import { NodeWorkers } from '../../env/node/node-workers.ts'
+import { referencedSubject } from '../../registry/state/table.ts'
+import { type RecordCodecs, recordCodecs } from '../../schemas/records/codecs.ts'
+import { schemaIdText } from '../../schemas/records/decoder.ts'
+import type { FramedSchemaId } from '../../schemas/records/framing.ts'
+import type { ReferencedSchema, SchemaSource } from '../../schemas/schema.ts'
+import { HTTP_ENVIRONMENT } from '../access-variables.ts'
+import type { AdminAccess } from '../admin-client.ts'
+import { type AccessOptions, commandConfigOf, givenBootstrap } from '../cluster-access.ts'
+import type { DataWorld } from '../data-world.ts'
+import { RegistryClient, type SchemaJson, subjectSegment } from './registry-client.ts'
+
+export interface SubjectSchema extends SchemaSource {
+  readonly id: number
+  readonly version: number
+}
+
+/** The Kafka ports of the nodes whose HTTP ports are the default of `--http`. */
+const DEFAULT_KAFKA_PORTS = [9092, 9093, 9094]
+
+export class RecordSchemas {
+  /** The caller closes it. */
+  readonly codecs: RecordCodecs
+  readonly #registry: RegistryClient
+
+  private constructor(registry: RegistryClient, codecs: RecordCodecs) {
+    this.#registry = registry
+    this.codecs = codecs
+  }
+
+  static async open(world: DataWorld, given: AccessOptions & AdminAccess): Promise<RecordSchemas> {
+    await refuseUnrelatedRegistry(world, given)
+    const adminWorld = { ...world, workingDirectory: world.absolute('.'), callHttp }
+    const codecs = recordCodecs({
+      timers: world.env.timers,
+      workers: new NodeWorkers(),
+      host: { compute: (work) => work() },
+    })
+    return new RecordSchemas(await RegistryClient.open(adminWorld, given), codecs)
+  }
+
+  /** The schema, or why there is none. Fails if the registry is unavailable or denies access. */
+  async byId(schemaId: FramedSchemaId, subject: string): Promise<SchemaSource | string> {
+    const found = await this.#registry.find<SchemaJson & { readonly subject?: string }>(
+      'id' in schemaId
+        ? `/schemas/ids/${schemaId.id}?subject=${subjectSegment(subject)}`
+        : `/schemas/guids/${schemaId.guid}`,
+    )
+    if (found === undefined) return `the registry has no schema with ${schemaIdText(schemaId)}`
+    return this.#withReferences(found, found.subject ?? subject)
+  }
+
+  async bySubject(subject: string, version: number | 'latest'): Promise<SubjectSchema> {
+    const found = await this.#registry.version(subject, version)
+    const source = await this.#withReferences(found, found.subject)
+    return { ...source, id: found.id, version: found.version }
+  }
+
+  async #withReferences(root: SchemaJson, rootSubject: string): Promise<SchemaSource> {
+    const references: ReferencedSchema[] = []
+    const names = new Set<string>()
+    const visit = async (referrer: SchemaJson, referrerSubject: string): Promise<void> => {
+      for (const reference of referrer.references ?? []) {
+        if (names.has(reference.name)) continue
+        names.add(reference.name)
+        const subject = referencedSubject(referrerSubject, reference)
+        const target = await this.#registry.version(subject, reference.version, '?deleted=true')
+        await visit(target, subject)
+        references.push({ name: reference.name, text: target.schema })
+      }
+    }
+    await visit(root, rootSubject)
+    return { type: root.schemaType ?? 'AVRO', text: root.schema, references }
+  }
+}
+
+/** The ids of a local development cluster mean other schemas than those of the cluster that has the records. */
+async function refuseUnrelatedRegistry(
+  world: DataWorld,
+  given: AccessOptions & AdminAccess,
+): Promise<void> {
+  const config = await commandConfigOf(world, given)
+  if ((given.http ?? world.environment[HTTP_ENVIRONMENT] ?? config?.http) !== undefined) return
+  const isDefault = givenBootstrap(world, given, config).every(
+    ({ host, port }) => isLoopback(host) && DEFAULT_KAFKA_PORTS.includes(port),
+  )
+  if (isDefault) return
+  throw usage(
+    `the schema registry is on the cluster's HTTP port; give it with --http host:port or $${HTTP_ENVIRONMENT}`,
+  )
+}

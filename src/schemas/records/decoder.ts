@@ -1,0 +1,172 @@
+// Decodes the keys and values of many records: finds their schemas, caches them, and sends each schema's payloads to the worker thread
+// in batches.
+
+import type { Clock } from '../../env/env.ts'
+import type { SchemaSource } from '../schema.ts'
+import { schemaCharacters } from '../worker.ts'
+import type { RecordCodecs } from './codecs.ts'
+import { type FramedSchemaId, framedPayload, readSchemaId, SCHEMA_ID_HEADERS } from './framing.ts'
+
+export type RecordPart = 'key' | 'value'
+
+export interface FramedRecord {
+  readonly key: Uint8Array | null
+  readonly value: Uint8Array | null
+  readonly headers: readonly { readonly key: Uint8Array; readonly value: Uint8Array | null }[]
+}
+
+/** Has either `json` or `error`. */
+export interface DecodedPart<Schema extends SchemaSource = SchemaSource> {
+  readonly schemaId: FramedSchemaId
+  readonly schema?: Schema
+  readonly json?: string
+  /** For Protobuf, the full name of the message. */
+  readonly message?: string
+  readonly error?: string
+}
+
+/** A part that is not framed is absent. */
+export type DecodedParts<Schema extends SchemaSource = SchemaSource> = {
+  [Part in RecordPart]?: DecodedPart<Schema>
+}
+
+export interface RecordDecoderOptions<Schema> {
+  readonly codecs: Pick<RecordCodecs, 'decode'>
+  readonly clock: Pick<Clock, 'monotonicMs'>
+  readonly parts: readonly RecordPart[]
+  /** The schema, or why there is none. `subject` is the topic's default subject, which selects a context. */
+  readonly resolve: (schemaId: FramedSchemaId, subject: string) => Promise<Schema | string>
+}
+
+/** The payloads that name one schema, in the order of their records. */
+interface Group {
+  readonly schemaId: FramedSchemaId
+  readonly part: RecordPart
+  readonly indexes: number[]
+  readonly payloads: Uint8Array[]
+}
+
+const CACHED_SCHEMAS_MAX = 1000
+const CACHED_CHARACTERS_MAX = 32 * 1024 * 1024
+/** A missing schema may be imported later. */
+const MISSING_SCHEMA_MS = 10_000
+const JOB_BYTES_MAX = 1024 * 1024
+/** One call stops once it has produced this much JSON. */
+const CALL_CHARACTERS_MAX = 16 * 1024 * 1024
+
+const HEADER_NAMES = {
+  key: Buffer.from(SCHEMA_ID_HEADERS.key),
+  value: Buffer.from(SCHEMA_ID_HEADERS.value),
+}
+
+export const isSchemaIdHeader = (name: Uint8Array, part: RecordPart): boolean =>
+  HEADER_NAMES[part].equals(name)
+
+export const schemaIdText = (schemaId: FramedSchemaId): string =>
+  'id' in schemaId ? `id ${schemaId.id}` : `GUID ${schemaId.guid}`
+
+export class RecordDecoder<Schema extends SchemaSource = SchemaSource> {
+  readonly #options: RecordDecoderOptions<Schema>
+  readonly #schemas = new Map<string, { found: Schema | string; untilMs: number }>()
+  #cachedCharacters = 0
+
+  constructor(options: RecordDecoderOptions<Schema>) {
+    this.#options = options
+  }
+
+  /**
+   * Returns results for the first records, at least one: it stops early at a limit on output, and at `untilMs` on the monotonic clock.
+   * Rejects if `resolve` does.
+   */
+  async decode(
+    topic: string,
+    records: readonly FramedRecord[],
+    untilMs = Infinity,
+  ): Promise<DecodedParts<Schema>[]> {
+    const results = records.map((): DecodedParts<Schema> => ({}))
+    let end = records.length
+    let characters = 0
+    for (const group of this.#groupsOf(records)) {
+      const { indexes, payloads, part, schemaId } = group
+      for (let at = 0; at < indexes.length && indexes[at]! < end;) {
+        const isOver =
+          characters >= CALL_CHARACTERS_MAX || this.#options.clock.monotonicMs() >= untilMs
+        if (isOver && indexes[at]! > 0) {
+          end = indexes[at]!
+          break
+        }
+        const schema = await this.#schema(schemaId, `${topic}-${part}`)
+        for (const decoded of await this.#run(schemaId, schema, jobAt(payloads, at))) {
+          results[indexes[at++]!]![part] = decoded
+          characters += decoded.json?.length ?? 0
+        }
+      }
+    }
+    return results.slice(0, end)
+  }
+
+  #groupsOf(records: readonly FramedRecord[]): Iterable<Group> {
+    const groups = new Map<string, Group>()
+    for (const [index, record] of records.entries()) {
+      for (const part of this.#options.parts) {
+        const bytes = record[part]
+        if (bytes === null) continue
+        const header = record.headers.findLast(({ key }) => isSchemaIdHeader(key, part))?.value
+        const schemaId = readSchemaId(bytes, header)
+        // Ids are positive, whereas a small big-endian long reads as id 0.
+        if (schemaId === undefined || ('id' in schemaId && schemaId.id <= 0)) continue
+        const name = `${part} ${schemaIdText(schemaId)}`
+        let group = groups.get(name)
+        if (group === undefined) {
+          group = { schemaId, part, indexes: [], payloads: [] }
+          groups.set(name, group)
+        }
+        group.indexes.push(index)
+        group.payloads.push(framedPayload(bytes, header))
+      }
+    }
+    return groups.values()
+  }
+
+  /** Results for the first payloads, at least one. */
+  async #run(
+    schemaId: FramedSchemaId,
+    schema: Schema | string,
+    payloads: readonly Uint8Array[],
+  ): Promise<DecodedPart<Schema>[]> {
+    if (typeof schema === 'string') return payloads.map(() => ({ schemaId, error: schema }))
+    const job = await this.#options.codecs.decode(schema, payloads)
+    if (!job.ok) return payloads.map(() => ({ schemaId, schema, error: job.problem.message }))
+    return job.value.map((one) =>
+      one.ok ? { schemaId, schema, ...one.value } : { schemaId, schema, error: one.error },
+    )
+  }
+
+  async #schema(schemaId: FramedSchemaId, subject: string): Promise<Schema | string> {
+    const { clock, resolve } = this.#options
+    const name = `${subject} ${schemaIdText(schemaId)}`
+    const cached = this.#schemas.get(name)
+    if (cached !== undefined && clock.monotonicMs() < cached.untilMs) return cached.found
+    const found = await resolve(schemaId, subject)
+    if (
+      this.#schemas.size >= CACHED_SCHEMAS_MAX ||
+      this.#cachedCharacters > CACHED_CHARACTERS_MAX
+    ) {
+      this.#schemas.clear()
+      this.#cachedCharacters = 0
+    }
+    const isMissing = typeof found === 'string'
+    const untilMs = isMissing ? clock.monotonicMs() + MISSING_SCHEMA_MS : Infinity
+    this.#schemas.set(name, { found, untilMs })
+    if (!isMissing) this.#cachedCharacters += schemaCharacters(found)
+    return found
+  }
+}
+
+function jobAt(payloads: readonly Uint8Array[], start: number): readonly Uint8Array[] {
+  let end = start
+  for (let bytes = 0; end < payloads.length && bytes < JOB_BYTES_MAX; end++) {
+    bytes += payloads[end]!.length
+  }
+  return payloads.slice(start, end)
+}
