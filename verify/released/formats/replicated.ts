@@ -128,6 +128,8 @@ const laterParts: readonly string[] = [
   'clientQuotas',
   'reassignments',
   'metadataGroup',
+  'members',
+  'removedMembers',
   'tiers',
   'formerManifests',
   'bucketLease',
