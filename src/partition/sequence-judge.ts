@@ -71,7 +71,7 @@ export class SequenceJudge {
   refused(batch: Uint8Array, error: ErrorCode | undefined): void {
     const producerId = producerIdAt(batch, 0)
     if (producerId < 0) return
-    if (this.#options.isLoaded() && this.#isWritten(batch)) return
+    if (this.isWritten(batch)) return
     const producerEpoch = producerEpochAt(batch, 0)
     const sequence = baseSequenceAt(batch, 0)
     this.#missing.add(producerId, {
@@ -82,7 +82,9 @@ export class SequenceJudge {
     })
   }
 
-  #isWritten(batch: Uint8Array): boolean {
+  /** True if the batch is known to be the retry of one in the log, and so will not be appended. */
+  isWritten(batch: Uint8Array): boolean {
+    if (producerIdAt(batch, 0) < 0 || !this.#options.isLoaded()) return false
     const { kind } = this.#options.state.check(batch, 0)
     return kind === 'duplicate' || kind === 'old-duplicate'
   }

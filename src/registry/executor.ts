@@ -20,7 +20,7 @@ import { NOT_REGISTRY_LEADER, type RegistryShard } from './shard.ts'
 import { currentIdFloors } from './state/ids.ts'
 import type { IdFloors } from './state/records.ts'
 import { RegistryTable } from './state/table.ts'
-import { contextOfSubject } from './subjects.ts'
+import { contextOfSubject, settlesContext } from './subjects.ts'
 
 const RETRY: RegistryReply = { kind: 'retry' }
 
@@ -50,6 +50,8 @@ export class RegistryExecutor {
       command.kind === 'byId'
         ? table.withId(contextOfSubject(command.scope), command.id)
         : table.withHash(command.guid).filter(({ guid }) => guid === command.guid)
+    // Another context may have the id under this subject.
+    if (command.kind === 'byId' && !settlesContext(versions, command.scope)) return undefined
     const context = this.#queryContext(table, call)
     // The leader may know a newer subject through which the caller may read the schema.
     if (!context.access.mayReadAny(versions)) return undefined

@@ -8,6 +8,7 @@ import { ProtocolError } from '../protocol/errors.ts'
 import { contentDigest, contentFingerprint } from './content.ts'
 import type { SubjectVersion } from './model.ts'
 import { encodeRegistryRpc } from './rpc.ts'
+import { currentIdFloors, nextSchemaId } from './state/ids.ts'
 import { decodeRegistryRecord, encodeRegistryRecord, type RegistryRecord } from './state/records.ts'
 import { RegistryTable } from './state/table.ts'
 import { recordNamesOf } from './validation/subject-names.ts'
@@ -100,4 +101,11 @@ test('record names of Protobuf schemas include nested messages', () => {
     '  enum E {\n    Z = 0;\n  }\n  message B {\n  }\n}\nmessage C {}\n'
   const names = recordNamesOf({ schemaType: 'PROTOBUF', schema: proto, references: [] })
   assert.deepEqual(names, ['shop.A', 'shop.A.B', 'shop.C'])
+})
+
+test('a restored log that ends before its id floors still skips ids', () => {
+  const table = new RegistryTable()
+  assert.equal(nextSchemaId(table, currentIdFloors(table, 'new', 0), '.'), 1)
+  table.apply(schema('a', 5))
+  assert.equal(nextSchemaId(table, currentIdFloors(table, 'new', 0), '.'), 100_006)
 })

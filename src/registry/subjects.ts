@@ -32,6 +32,14 @@ export function qualifySubject(subject: string, context: string): string {
   return joinSubject(split.context, split.name)
 }
 
+/** Whether a look-up by id needs no other context than its scope's, in which these versions have the id. */
+export function settlesContext(
+  versions: readonly { readonly subject: string }[],
+  scope: string,
+): boolean {
+  return scope === GLOBAL_SCOPE || isQualified(scope) || versions.some((one) => one.subject === scope)
+}
+
 /** Accepts `orders`, `.orders` and `:.orders:`. Throws RegistryError. */
 export function parseContext(text: string): string {
   const bare = text.replace(/^:|:$/g, '')

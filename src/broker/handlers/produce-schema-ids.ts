@@ -57,6 +57,8 @@ export function schemaIdRefusal(
   const given = checks?.verdictOf(batch)
   const verdict = given === undefined ? UNCHECKED : given
   if (verdict === null) return undefined
+  // The schema may have been deleted since the first attempt. A refusal would tell the producer that a stored batch has failed.
+  if (partition.producers.judge.isWritten(batch)) return undefined
   // The producer's pipelined batches must not overtake the retry of this one.
   if (verdict.error === ErrorCode.NOT_ENOUGH_REPLICAS) {
     partition.producers.judge.refused(batch, verdict.error)

@@ -10,9 +10,10 @@ const MS_PER_SKIPPED_ID = 10_000
 
 /** The table's floors if they were written to this topic, and otherwise those to write first. `idleMs`: the age of the last record. */
 export function currentIdFloors(table: RegistryTable, topicId: string, idleMs: number): IdFloors {
-  const { floors } = table
-  if (floors === undefined) return { topicId, contexts: {}, otherContexts: 1 }
-  if (floors.topicId === topicId) return floors
+  if (table.floors?.topicId === topicId) return table.floors
+  const floors = table.floors ?? { topicId, contexts: {}, otherContexts: 1 }
+  // Ids without floors were restored too: compaction moves the floors behind older schemas, and a backup may end before them.
+  if (table.floors === undefined && table.highestIds.size === 0) return floors
   const leap = RESTORE_LEAP + Math.floor(Math.max(0, idleMs) / MS_PER_SKIPPED_ID)
   const contexts = [...table.highestIds.keys()].map(
     (context) => [context, nextSchemaId(table, floors, context) + leap] as const,

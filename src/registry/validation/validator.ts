@@ -90,7 +90,7 @@ export class SchemaIdValidator {
   }
 
   async #askAbout(uses: readonly Use[], batch: Uint8Array): Promise<SchemaIdVerdict> {
-    const answers = await Promise.all(uses.map(({ question }) => this.#ask(question)))
+    const answers = await Promise.all(uses.map(({ question }) => this.#askNow(question)))
     const errors = uses.flatMap(({ indexes }, i) => {
       const message = answers[i]
       return typeof message === 'string' ? indexes.map((index) => ({ index, message })) : []
@@ -108,6 +108,14 @@ export class SchemaIdValidator {
     if (ageMs > EXPIRY_MS) return false
     if (ageMs > REFRESH_MS) void this.#ask(question)
     return true
+  }
+
+  /** A question that is already in flight may predate the registration, so its refusal does not count. */
+  async #askNow(question: SchemaIdQuestion): Promise<string | null | RegistryError> {
+    const earlier = this.#asking.get(JSON.stringify(question))
+    if (earlier === undefined) return this.#ask(question)
+    const answer = await earlier
+    return typeof answer === 'string' ? this.#ask(question) : answer
   }
 
   /** Resolves to why the id is invalid, to null if it is valid, or to why the registry could not tell. */
