@@ -96,6 +96,12 @@ export const PARTS: readonly Part[] = [
     sample: [GROWING],
   },
   {
+    name: 'registry',
+    what: 'the schema registry and schema id validation under failovers and compaction in the simulation',
+    full: [task('sim', '--mode registry --seeds 1000'), task('sim', '--mode registry --bugs')],
+    sample: [task('sim', '--mode registry --seeds 100 --minutes 0.2')],
+  },
+  {
     name: 'storage',
     what: 'the storage engine under simulated kills and power cuts; random histories of tiered topics',
     full: [

@@ -37,7 +37,9 @@ export function settlesContext(
   versions: readonly { readonly subject: string }[],
   scope: string,
 ): boolean {
-  return scope === GLOBAL_SCOPE || isQualified(scope) || versions.some((one) => one.subject === scope)
+  return (
+    scope === GLOBAL_SCOPE || isQualified(scope) || versions.some((one) => one.subject === scope)
+  )
 }
 
 /** Accepts `orders`, `.orders` and `:.orders:`. Throws RegistryError. */

@@ -22,6 +22,7 @@ import type { EnvWrap } from './node.ts'
 import { OPERATOR_BUGS } from './operators/bugs.ts'
 import type { OperatorConditions } from './operators/plan.ts'
 import type { Conditions } from './plan.ts'
+import { REGISTRY_BUGS } from './registry/bugs.ts'
 import type { OwnMode } from './summary.ts'
 import { TRANSACTION_BUGS } from './transactions/bugs.ts'
 
@@ -63,4 +64,5 @@ export const BUGS: readonly Bug[] = [
   ...TRANSACTION_BUGS,
   ...GROUP_BUGS,
   ...MEMBERSHIP_BUGS,
+  ...REGISTRY_BUGS,
 ]

@@ -75,6 +75,15 @@ export const problemMeanings = {
   'record-stuck': 'After the faults had ended, a share group did not finish all records.',
   'wrong-dead-letter':
     'A record was dead-lettered although it was aborted, or neither rejected nor out of attempts.',
+  'id-reused': 'A schema id stood for two schemas.',
+  'version-reused': 'A version of a subject had two ids without a permanent deletion in between.',
+  'schema-lost': 'A node did not find a schema whose registration had been acknowledged.',
+  'registry-differs':
+    'A response about a subject did not reflect exactly its acknowledged changes.',
+  'incompatible-accepted':
+    "A schema was registered although it is incompatible with the subject's latest one.",
+  'invalid-id-stored': "A topic that validates schema ids stored an id that is not its subject's.",
+  'valid-id-refused': 'A batch with a registered schema id got an error that is not retriable.',
   'no-progress': 'A client made no progress after the faults had ended.',
   stuck: 'A client, backup or restore did not finish.',
   'not-settled': 'After the faults had ended, a partition had no leader or a lagging replica.',

@@ -3,6 +3,7 @@
 import { runGroupSeed } from './groups/run.ts'
 import { runMembershipSeed } from './membership/run.ts'
 import { runOperatorSeed } from './operators/run.ts'
+import { runRegistrySeed } from './registry/run.ts'
 import { runSeed } from './run.ts'
 import type { SeedOptions, SeedResult } from './summary.ts'
 import { runTransactionSeed } from './transactions/run.ts'
@@ -13,6 +14,7 @@ export async function runAnySeed(options: SeedOptions): Promise<SeedResult> {
   if (mode === 'transactions') return runTransactionSeed(options)
   if (mode === 'groups') return runGroupSeed(options)
   if (mode === 'membership') return runMembershipSeed(options)
+  if (mode === 'registry') return runRegistrySeed(options)
   const result = await runSeed({ ...options, mode })
   const builds = result.builds === undefined ? [] : [`builds: ${result.builds.join(', ')}`]
   const story = [...builds, ...result.faults.map((fault) => `fault: ${fault}`)]

@@ -1,0 +1,79 @@
+// Planted bugs of the schema registry and of schema id validation.
+
+import { SchemaIdChecks } from '../../../src/broker/handlers/produce-schema-ids.ts'
+import { ErrorCode } from '../../../src/protocol/error-codes.ts'
+import { RegistryShard } from '../../../src/registry/shard.ts'
+import { currentIdFloors } from '../../../src/registry/state/ids.ts'
+import { RegistryTable } from '../../../src/registry/state/table.ts'
+import { CoordinatorShard } from '../../../src/replicated/coordinator-shard.ts'
+import type { Bug } from '../bugs.ts'
+import { replace } from '../replace.ts'
+
+const FAILOVERS = { faults: ['kill-leader', 'depose-leader', 'depose-leader'] } as const
+
+const OF_THE_REGISTRY: readonly Bug[] = [
+  {
+    name: 'retired-id-forgotten',
+    what: 'the registry forgets the id of a permanently deleted schema',
+    nodes: 1,
+    plant: () =>
+      replace(RegistryTable.prototype, 'apply', (_self, original, [record]) => {
+        if (record.keytype !== 'RETIRED_ID') original(record)
+      }),
+  },
+  {
+    name: 'registration-decided-early',
+    what: 'a change of the registry is decided before the earlier ones are applied',
+    nodes: 3,
+    plant: () =>
+      replace(RegistryShard.prototype, 'change', async (self, original, [change]) => {
+        const decided = change.decide(self.table, currentIdFloors(self.table, change.topicId, 0))
+        await Promise.allSettled([decided])
+        return original({ ...change, decide: () => decided })
+      }),
+  },
+  {
+    name: 'registration-not-durable',
+    what: 'a change of the registry is acknowledged before it is committed',
+    nodes: 3,
+    needs: FAILOVERS,
+    plant: () =>
+      replace(CoordinatorShard.prototype, 'append', (_self, original, args) => {
+        const write = original(...args)
+        return write.accepted ? { ...write, settled: Promise.resolve(ErrorCode.NONE) } : write
+      }),
+  },
+  {
+    name: 'registry-read-unconfirmed',
+    what: 'a node answers for the registry without confirming that it leads',
+    nodes: 3,
+    needs: FAILOVERS,
+    plant: () => replace(RegistryShard.prototype, 'confirm', () => Promise.resolve(true)),
+  },
+  {
+    name: 'deleted-config-applies',
+    what: "a subject's compatibility level still applies after its config was deleted",
+    nodes: 1,
+    plant: () =>
+      replace(RegistryTable.prototype, 'apply', (_self, original, [record]) => {
+        if (record.keytype !== 'CONFIG' || record.value !== null) original(record)
+      }),
+  },
+  {
+    name: 'unchecked-batch-appended',
+    what: 'a batch is appended when the registry does not answer in time',
+    nodes: 3,
+    needs: FAILOVERS,
+    plant: () =>
+      replace(
+        SchemaIdChecks.prototype,
+        'verdictOf',
+        (_self, original, [batch]) => original(batch) ?? null,
+      ),
+  },
+]
+
+export const REGISTRY_BUGS: readonly Bug[] = OF_THE_REGISTRY.map((bug) => ({
+  ...bug,
+  mode: 'registry',
+}))
