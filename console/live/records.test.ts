@@ -12,6 +12,7 @@ const search: Search = {
   from: 'oldest',
   at: '',
   isolation: '',
+  jsonIn: '',
   key: '',
   contains: '',
   headerKey: '',
@@ -50,7 +51,7 @@ test('a filter goes on until something is found', async () => {
   assert.deepEqual(offsets(found), [25])
   assert.equal(found.state.value.scanned, 30)
   assert.equal(found.state.value.busy, false)
-  const common = { path: '/topics/{name}/records', name: 'a/b', key: 'k' }
+  const common = { path: '/topics/{name}/records', name: 'a/b', key: 'k', decode: 'true' }
   assert.deepEqual(asked, [
     { ...common, partition: '', limit: 50, offset: 0 },
     { ...common, from: '0:10', limit: 50 },
@@ -67,7 +68,7 @@ test('a time is one of the clock here, and what is none yet begins at the beginn
   ] as const) {
     const { asked, reader: found } = reader({ from: 'time', at }, [{ atEnd: true }])
     await found.more()
-    const common = { path: '/topics/{name}/records', name: 'a/b' }
+    const common = { path: '/topics/{name}/records', name: 'a/b', decode: 'true' }
     assert.deepEqual(asked, [{ ...common, partition: '', limit: 50, ...start }])
   }
 })

@@ -25,6 +25,8 @@ export interface Search extends Readonly<Record<(typeof RECORD_FILTERS)[number],
   readonly at: string
   /** Empty: `read_committed`. */
   readonly isolation: '' | 'read_uncommitted'
+  /** Where `jsonPath` looks. Empty: in the value. */
+  readonly jsonIn: '' | 'key'
 }
 
 export interface Reading {
@@ -34,6 +36,8 @@ export interface Reading {
   /** The topic has records beyond the end of the list, which `more` reads. */
   readonly hasMore: boolean
   readonly scanned: number
+  /** Scanned records that the filters saw undecoded. */
+  readonly undecoded: number
   readonly error: ApiError | undefined
   /** While following: nothing is added, so that what is being read does not move. */
   readonly paused: boolean
@@ -75,6 +79,7 @@ export class RecordReader {
     busy: true,
     hasMore: false,
     scanned: 0,
+    undecoded: 0,
     error: undefined,
     paused: false,
     waiting: 0,
@@ -208,14 +213,23 @@ export class RecordReader {
     this.#change({ records, hasMore: older.size > 0, waiting: 0 })
   }
 
-  #count({ scanned }: RecordPage): void {
-    this.#change({ scanned: this.state.value.scanned + scanned, error: undefined })
+  #count({ scanned, undecoded = 0 }: RecordPage): void {
+    const before = this.state.value
+    this.#change({
+      scanned: before.scanned + scanned,
+      undecoded: before.undecoded + undecoded,
+      error: undefined,
+    })
   }
 
   #ask(start: Start): Promise<RecordPage> {
-    const { topic: name, isolation } = this.#search
+    const { topic: name, isolation, jsonIn } = this.#search
     const asked = { name, ...start, ...filtersOf(this.#search), ...(isolation && { isolation }) }
-    return this.#api.get('/topics/{name}/records', asked, this.#gone.signal)
+    return this.#api.get(
+      '/topics/{name}/records',
+      { ...asked, ...(jsonIn && { jsonIn }), decode: 'true' },
+      this.#gone.signal,
+    )
   }
 
   async #reporting(read: () => Promise<void>): Promise<void> {

@@ -2,8 +2,9 @@
 
 import { useMemo, useState } from 'preact/hooks'
 import type { Data, RecordRow } from '../api/types.ts'
-import { bestForm, type Form, shown, whole } from '../words/data.ts'
+import { bestForm, type Form, readable, shown, whole } from '../words/data.ts'
 import { bytes } from '../words/format.ts'
+import { SchemaNote } from './decoded.tsx'
 import { Name } from './name.tsx'
 
 const forms: readonly (readonly [Form, string])[] = [
@@ -13,9 +14,11 @@ const forms: readonly (readonly [Form, string])[] = [
 ]
 
 export function RecordDetail({ record }: { readonly record: RecordRow }) {
-  const { key, value, headers, compression, keyBytes, valueBytes } = record
-  const [form, setForm] = useState(() => bestForm(value))
-  const text = useMemo(() => shown(value, form), [value, form])
+  const { keyDecoded, valueDecoded, headers, compression, keyBytes, valueBytes } = record
+  const [form, setForm] = useState(() => bestForm(readable(record.value, valueDecoded)))
+  const key = form === 'hex' ? record.key : readable(record.key, keyDecoded)
+  const value = form === 'hex' ? record.value : readable(record.value, valueDecoded)
+  const text = useMemo(() => shown(value, form), [record, form])
   return (
     <>
       <dl class="headers">
@@ -26,6 +29,8 @@ export function RecordDetail({ record }: { readonly record: RecordRow }) {
           </dd>
           {key !== null && <Copy key={form} label="Copy key" text={whole(key, form === 'hex')} />}
         </div>
+        <SchemaNote label="Key schema" decoded={keyDecoded} />
+        <SchemaNote label="Value schema" decoded={valueDecoded} />
         {headers.map((header, i) => (
           <div key={i}>
             <dt>

@@ -2,7 +2,7 @@
 
 import { useState } from 'preact/hooks'
 import type { Data, RecordRow } from '../api/types.ts'
-import { preview } from '../words/data.ts'
+import { preview, readable } from '../words/data.ts'
 import { count, moment } from '../words/format.ts'
 import { Icon } from './icons.tsx'
 import { RecordDetail } from './record-detail.tsx'
@@ -78,10 +78,10 @@ function Line(props: {
       <td class="number">{record.partition}</td>
       <td class="number">{count(record.offset)}</td>
       <td class="data">
-        <Short data={record.key} none="null" />
+        <Short data={readable(record.key, record.keyDecoded)} none="null" />
       </td>
       <td class="data wide">
-        <Short data={record.value} none="null (tombstone)" />
+        <Short data={readable(record.value, record.valueDecoded)} none="null (tombstone)" />
       </td>
     </tr>
   )

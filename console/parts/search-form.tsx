@@ -75,6 +75,16 @@ export function SearchForm(props: {
             done={(text) => find({ [name]: text })}
           />
         ))}
+        {search.jsonPath !== '' && (
+          <select
+            aria-label="Search in"
+            value={search.jsonIn}
+            onChange={(event) => find({ jsonIn: event.currentTarget.value as Search['jsonIn'] })}
+          >
+            <option value="">Field of the value</option>
+            <option value="key">Field of the key</option>
+          </select>
+        )}
       </div>
     </>
   )

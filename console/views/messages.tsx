@@ -34,7 +34,8 @@ export function Messages({ path, query }: ViewProps) {
   const filters = { key, contains, headerKey, headerValue, jsonPath, jsonValue }
   const start = starts.find((one) => one === from) ?? 'newest'
   const isolation = query['isolation'] === 'read_uncommitted' ? 'read_uncommitted' : ''
-  const search: Search = { topic, partition, from: start, at, isolation, ...filters }
+  const jsonIn = query['jsonIn'] === 'key' ? 'key' : ''
+  const search: Search = { topic, partition, from: start, at, isolation, jsonIn, ...filters }
   const find = (changed: Partial<Search>): void => changeQuery(['messages', topic], changed)
   return (
     <Page
@@ -75,7 +76,9 @@ export function Messages({ path, query }: ViewProps) {
 function Found({ search }: { readonly search: Search }) {
   const { api } = useApp()
   const reader = useMemo(() => new RecordReader(api, search), [])
-  const { records, busy, hasMore, scanned, error, paused, waiting } = useCell(reader.state)
+  const { records, busy, hasMore, scanned, undecoded, error, paused, waiting } = useCell(
+    reader.state,
+  )
   const newest = search.from === 'newest'
   const filtered = isFiltered(search)
   const rest = newest ? 'older' : 'newer'
@@ -108,6 +111,11 @@ function Found({ search }: { readonly search: Search }) {
         )}
       </div>
       {error !== undefined && <Caveat>This list may be incomplete: {error.message}</Caveat>}
+      {undecoded > 0 && (
+        <Caveat>
+          {many(undecoded, 'message')} could not be decoded, so the filters saw only the raw bytes.
+        </Caveat>
+      )}
       {records.length > 0 && (
         <div
           onPointerEnter={({ pointerType }) => reader.hold(newest && pointerType === 'mouse')}

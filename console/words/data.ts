@@ -1,9 +1,14 @@
 // The bytes of a record as people can read them: as text, as JSON, as hexadecimal digits.
 
-import type { Data } from '../api/types.ts'
+import type { Data, RecordRow } from '../api/types.ts'
 import { indentedJson } from './pretty-json.ts'
 
 export type Form = 'json' | 'text' | 'hex'
+
+/** A key or value as its decoded JSON, if it has any. */
+export function readable(data: Data, decoded: RecordRow['valueDecoded']): Data {
+  return decoded?.json === undefined ? data : { text: decoded.json }
+}
 
 /** The form that says most: JSON where it is an object or a list, hexadecimal digits where it is no text. */
 export function bestForm(data: Data): Form {

@@ -1,11 +1,11 @@
 // Puts together the parts of the registry that a node loads on first use.
 
 import type { Counter } from '../base/metrics/registry.ts'
-import type { SchemaSource } from '../schemas/schema.ts'
+import { type RecordCodecs, recordCodecs } from '../schemas/records/codecs.ts'
 import type { Asker } from '../security/authorizer.ts'
 import type { RegistryOptions } from './cluster.ts'
 import { SchemaRegistry } from './registry.ts'
-import { resolveRegisteredSchema, type SchemaAddress } from './resolve.ts'
+import { type RegisteredSchema, resolveRegisteredSchema, type SchemaAddress } from './resolve.ts'
 import { RegistryApi } from './rest/api.ts'
 import { SchemaIdValidator } from './validation/validator.ts'
 
@@ -13,7 +13,8 @@ export interface LoadedRegistry {
   readonly registry: SchemaRegistry
   readonly api: RegistryApi
   readonly validator: SchemaIdValidator
-  resolve(address: SchemaAddress, asker: Asker): Promise<SchemaSource | undefined>
+  readonly codecs: RecordCodecs
+  resolve(address: SchemaAddress, asker: Asker): Promise<RegisteredSchema | undefined>
 }
 
 export function loadRegistry(options: RegistryOptions, refusedBatches: Counter): LoadedRegistry {
@@ -22,6 +23,7 @@ export function loadRegistry(options: RegistryOptions, refusedBatches: Counter):
     registry,
     api: new RegistryApi(registry, options),
     validator: new SchemaIdValidator(registry, options, refusedBatches),
+    codecs: recordCodecs(options.env),
     resolve: (address, asker) => resolveRegisteredSchema(registry, address, asker),
   }
 }

@@ -4,11 +4,12 @@
 import type { Counter, Labelled, Metrics } from '../base/metrics/registry.ts'
 import { CallMethod } from '../cluster/methods.ts'
 import type { ReplicatedLog } from '../replicated/replicated-log.ts'
+import type { RecordCodecs } from '../schemas/records/codecs.ts'
 import type { SchemaSource } from '../schemas/schema.ts'
 import type { Asker } from '../security/authorizer.ts'
 import type { RegistryOptions } from './cluster.ts'
 import type { LoadedRegistry } from './load.ts'
-import type { SchemaAddress } from './resolve.ts'
+import type { RegisteredSchema, SchemaAddress } from './resolve.ts'
 import type { RegistryHttpRequest, RegistryHttpResponse } from './rest/api.ts'
 
 export class RegistryService {
@@ -84,21 +85,29 @@ export class RegistryService {
   }
 
   /** A schema with all its references, for decoding records; undefined if there is none. Throws RegistryError. */
-  async resolve(address: SchemaAddress, asker: Asker): Promise<SchemaSource | undefined> {
+  async resolve(address: SchemaAddress, asker: Asker): Promise<RegisteredSchema | undefined> {
     return (await this.load()).resolve(address, asker)
+  }
+
+  /** Decodes records for the record browser, in a worker thread that registrations do not use. */
+  async decode(
+    schema: SchemaSource,
+    payloads: readonly Uint8Array[],
+  ): ReturnType<RecordCodecs['decode']> {
+    return (await this.load()).codecs.decode(schema, payloads)
   }
 
   async close(): Promise<void> {
     this.#isClosed = true
     this.#log = undefined
-    await this.#loaded?.registry.close()
+    await Promise.all([this.#loaded?.registry.close(), this.#loaded?.codecs.close()])
   }
 
   async #load(): Promise<LoadedRegistry> {
     const { loadRegistry } = await this.#options.env.host.compute(() => import('./load.ts'))
     const loaded = loadRegistry(this.#options, this.#refusedBatches)
     this.#loaded = loaded
-    if (this.#isClosed) await loaded.registry.close()
+    if (this.#isClosed) await Promise.all([loaded.registry.close(), loaded.codecs.close()])
     else loaded.registry.setReplica(this.#log)
     return loaded
   }

@@ -13,12 +13,18 @@ export type SchemaAddress =
   | { readonly id: number; readonly subject?: string | undefined }
   | { readonly guid: string }
 
+/** With one of the versions that have this schema and that the caller may read. */
+export interface RegisteredSchema extends SchemaSource {
+  readonly subject: string
+  readonly version: number
+}
+
 /** Undefined: there is no such schema. Throws RegistryError. */
 export async function resolveRegisteredSchema(
   registry: SchemaRegistry,
   address: SchemaAddress,
   asker: Asker,
-): Promise<SchemaSource | undefined> {
+): Promise<RegisteredSchema | undefined> {
   const references: ReferencedSchema[] = []
   const names = new Set<string>()
   const visit = async (referrer: SubjectVersion): Promise<void> => {
@@ -40,7 +46,8 @@ export async function resolveRegisteredSchema(
           asker,
         ))
     await visit(root)
-    return { type: root.schemaType, text: root.schema, references }
+    const { schemaType: type, schema: text, subject, version } = root
+    return { type, text, references, subject, version }
   } catch (error) {
     if (error instanceof RegistryError && error.status === 404) return undefined
     throw error

@@ -11,6 +11,7 @@ import type { ClusterAdmin } from '../cluster-admin.ts'
 import type { LossAdmin } from '../loss-admin.ts'
 import type { TierAdmin } from '../../tiering/tier-admin.ts'
 import type { RegistryService } from '../../registry/registry-service.ts'
+import type { Asker } from '../../security/authorizer.ts'
 import type { ClusterWatch } from '../watch/cluster-watch.ts'
 import type { Feed } from '../watch/feed.ts'
 import type { AnswerOf, May, Operation, OperationInput, Visit } from './operation.ts'
@@ -25,7 +26,7 @@ export interface Here {
   readonly cleaner: Pick<TierAdmin, 'check' | 'claim'> | undefined
   readonly kafka: KafkaAccess
   /** Absent only in tests. */
-  readonly registry?: Pick<RegistryService, 'resolve'>
+  readonly registry?: Pick<RegistryService, 'resolve' | 'decode'>
   readonly watch: ClusterWatch
   readonly feed: Feed
   readonly reports: ChaosReports
@@ -53,6 +54,8 @@ export type Handlers<Table extends Readonly<Record<string, Operation>>> = {
     may: May,
     visit: Visit,
     meter: QuotaMeter,
+    /** Absent only in tests. */
+    asker?: Asker,
   ) => AnswerOf<Table[Name]> | Promise<AnswerOf<Table[Name]>>
 }
 

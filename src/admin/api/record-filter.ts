@@ -1,4 +1,4 @@
-// Which records a query selects: by key, by text, by header and by a field of a JSON value. A record must pass every filter given.
+// Which records a query selects: by key, by text, by header and by a JSON field. A record must pass every filter given.
 
 import type { LogRecord } from '../../records/read.ts'
 import { ApiError } from '../errors.ts'
@@ -10,13 +10,14 @@ export interface FilterQuery {
   readonly headerValue?: string | undefined
   readonly jsonPath?: string | undefined
   readonly jsonValue?: string | undefined
+  readonly jsonIn?: 'key' | 'value' | undefined
 }
 
 type Filter = (record: Pick<LogRecord, 'key' | 'value' | 'headers'>) => boolean
 
 /** Throws ApiError `BAD_REQUEST`. */
 export function recordFilter(query: FilterQuery): Filter {
-  const { key, contains, headerKey, headerValue, jsonPath, jsonValue } = query
+  const { key, contains, headerKey, headerValue, jsonPath, jsonValue, jsonIn = 'value' } = query
   if (jsonValue !== undefined && jsonPath === undefined) {
     throw new ApiError('BAD_REQUEST', 'jsonValue needs jsonPath, the field to compare it with')
   }
@@ -38,7 +39,7 @@ export function recordFilter(query: FilterQuery): Filter {
   }
   if (jsonPath !== undefined) {
     const holds = fieldFilter(jsonPath, jsonValue, 'jsonPath')
-    filters.push(({ value }) => holds(value))
+    filters.push((record) => holds(record[jsonIn]))
   }
   return (record) => filters.every((filter) => filter(record))
 }

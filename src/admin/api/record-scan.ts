@@ -31,6 +31,10 @@ export interface ScanRequest {
   readonly limit: number
   /** The last ones that are found rather than the first. */
   readonly newest: boolean
+  /** Gives what `matches` sees in place of the first records, at least one. Undefined: it sees the records themselves. */
+  readonly decode?:
+    | ((records: readonly LogRecord[], untilMs: number) => Promise<readonly LogRecord[]>)
+    | undefined
   readonly matches: (record: LogRecord) => boolean
   /** Told the size of each piece that was fetched. False: the caller's quota is used up, so the scan ends with that piece. */
   readonly onRead: (bytes: number) => boolean
@@ -57,6 +61,7 @@ const PARTITION_BYTES_MAX = 128 * 1024
 /** So few that no leader is long at one answer. */
 const PARTITIONS_PER_FETCH = 100
 const PAUSE_MS = 100
+const DECODED_AT_ONCE = 1000
 
 /** One partition on the way. */
 interface Progress {
@@ -94,6 +99,7 @@ class Scan {
   #bytesLeft = SCAN_BYTES_MAX
   #scanned = 0
   #headersFound = 0
+  #untilMs = 0
 
   constructor(here: Here, request: ScanRequest) {
     this.#here = here
@@ -111,14 +117,14 @@ class Scan {
 
   async run(): Promise<ScanResult> {
     const { clock } = this.#here.kafka.cluster.env
-    const untilMs = clock.monotonicMs() + SCAN_MS_MAX
+    this.#untilMs = clock.monotonicMs() + SCAN_MS_MAX
     for (;;) {
       if (this.#hungry.size === 0) {
         if (!this.#take()) break
         continue
       }
       if (this.#records.length >= this.#request.limit) break
-      if (this.#bytesLeft <= 0 || clock.monotonicMs() >= untilMs) break
+      if (this.#bytesLeft <= 0 || clock.monotonicMs() >= this.#untilMs) break
       await this.#fetch()
     }
     if (this.#request.newest) this.#takeNewest()
@@ -253,9 +259,11 @@ class Scan {
         BATCH_PARTS_MAX,
         filter,
       )
-      for await (const record of this.#turns.each(records)) {
-        if (record.offset >= progress.to) break
-        this.#look(progress, record, compression)
+      const inRange = records.filter(({ offset }) => offset < progress.to)
+      const unread = await this.#lookThrough(progress, inRange, compression)
+      if (unread !== undefined) {
+        progress.position = unread.offset
+        return true
       }
       progress.position = Math.min(next ?? progress.position, progress.to)
       at += length
@@ -263,11 +271,33 @@ class Scan {
     }
   }
 
-  #look(progress: Progress, record: LogRecord, compression: Codec): void {
+  /** Returns the first record for which decoding left no time, if any. */
+  async #lookThrough(
+    progress: Progress,
+    records: readonly LogRecord[],
+    compression: Codec,
+  ): Promise<LogRecord | undefined> {
+    const { decode } = this.#request
+    const { clock } = this.#here.kafka.cluster.env
+    for (let at = 0; at < records.length;) {
+      let seen = records
+      if (decode !== undefined) {
+        if (this.#scanned > 0 && clock.monotonicMs() >= this.#untilMs) return records[at]
+        seen = await decode(records.slice(at, at + DECODED_AT_ONCE), this.#untilMs)
+      }
+      for await (const content of this.#turns.each(seen)) {
+        if (decode !== undefined) await this.#turns.take(bytesOf(content) / STEP_BYTES)
+        this.#look(progress, records[at++]!, content, compression)
+      }
+    }
+    return undefined
+  }
+
+  #look(progress: Progress, record: LogRecord, content: LogRecord, compression: Codec): void {
     const { newest, limit, matches } = this.#request
     this.#scanned++
     progress.latestMs = Math.max(progress.latestMs, record.timestampMs)
-    if (!matches(record)) return
+    if (!matches(content)) return
     // Empty headers take memory but no bytes, so the limits in bytes do not bound them.
     this.#headersFound += record.headers.length
     if (this.#headersFound >= BATCH_PARTS_MAX) this.#bytesLeft = 0

@@ -25,7 +25,14 @@ interface Route {
 
 interface Served {
   readonly operation: Operation
-  readonly handle: (input: never, here: Here, may: May, visit: Visit, meter: QuotaMeter) => unknown
+  readonly handle: (
+    input: never,
+    here: Here,
+    may: May,
+    visit: Visit,
+    meter: QuotaMeter,
+    asker: Caller['asker'],
+  ) => unknown
 }
 
 export type Router = (request: HttpRequest, here: Here, caller: Caller) => Promise<HttpResponse>
@@ -104,7 +111,7 @@ async function answer(
   const asked = new HandlerQuestions(caller)
   let value: unknown
   try {
-    value = await handle(input as never, here, asked.may, caller.visit, meter)
+    value = await handle(input as never, here, asked.may, caller.visit, meter, caller.asker)
   } catch (error) {
     const refusal = refusalOf(error)
     const isRejected =

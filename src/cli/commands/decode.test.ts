@@ -2,9 +2,13 @@
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
+import type { AnswerOf } from '../../admin/api/operation.ts'
+import type { recordOperations } from '../../admin/api/operations/records.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { Chronik } from '../../server/chronik.ts'
 import { commandsFor, type Run } from '../testing/run-command.ts'
+
+type RecordPage = AnswerOf<(typeof recordOperations)['records']>
 
 const BIG = '9007199254740993'
 const ORDER = JSON.stringify({
@@ -21,6 +25,8 @@ before(async () => {
   node = await Chronik.start({
     http: { host: '127.0.0.1', port: 0 },
     config: {
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'allow.everyone.if.no.acl.found': 'true',
       'group.initial.rebalance.delay.ms': '0',
       'offsets.topic.num.partitions': '1',
       'transaction.state.log.num.partitions': '1',
@@ -85,8 +91,60 @@ test('a GUID header is followed, and records that are unframed or undecodable ar
   assert.deepEqual([code, /2 records could not be decoded/.test(said)], [1, true])
 })
 
+async function browse(topic: string, query: string): Promise<RecordPage> {
+  const url = `http://${hostPort(node.http!)}/api/v1/topics/${topic}/records?offset=0&${query}`
+  return (await (await fetch(url)).json()) as RecordPage
+}
+
+test('the record browser adds decoded JSON on request, and filters on it', async () => {
+  const { records } = await browse('orders', `decode=true&jsonPath=id&jsonValue=${BIG}&key=${BIG}`)
+  const json = `{"id":${BIG},"item":"tea"}`
+  assert.deepEqual(
+    records.map(({ valueDecoded }) => valueDecoded),
+    [{ id: 1, type: 'AVRO', subject: 'orders-value', version: 1, json }],
+  )
+  const [plain] = (await browse('orders', 'limit=1')).records
+  assert.deepEqual([plain?.value, plain?.valueDecoded], [records[0]?.value, undefined])
+  const mixed = await browse('mixed', 'decode=true&contains=a')
+  assert.deepEqual([mixed.records.map(({ offset }) => offset), mixed.undecoded], [[0, 1], 2])
+  const unknown = (await browse('mixed', 'decode=true')).records[2]?.valueDecoded
+  assert.deepEqual(unknown, { id: 99, error: 'the registry has no schema with id 99' })
+})
+
+test('references are relative to the context of their schema', async () => {
+  await chronik('schema register :.eu:order -', ORDER)
+  const fields = [{ name: 'order', type: 'Order' }]
+  const references = [{ name: 'Order', subject: 'order', version: 1 }]
+  // The second version gets id 3, which the default context does not have.
+  for (const doc of ['first', 'second']) {
+    const schema = JSON.stringify({ type: 'record', name: 'Parcel', doc, fields })
+    const path = '/schema-registry/subjects/:.eu:parcels-value/versions'
+    await fetch(`http://${hostPort(node.http!)}${path}`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ schema, references }),
+    })
+  }
+  const line = '{"order":{"id":1,"item":"a"}}\n'
+  await chronik('produce parcels --schema :.eu:parcels-value', line)
+  assert.equal((await chronik('consume parcels --decode -e')).out, line)
+})
+
 test('nothing is committed while the registry is unavailable', async () => {
   const failed = await chronik('consume orders --decode -e --group g --http 127.0.0.1:1')
   assert.match(failed.said, /no schema registry is available/)
   assert.equal((await chronik('consume orders -e --group g --format %o,')).out, '0,1,3,')
+})
+
+test('a caller who may not read the subject gets no decoded content', async () => {
+  const added = await chronik('acl add --user alice --allow read --topic /subjects/orders-value')
+  assert.equal(added.code, 0, added.said)
+  const [record] = (
+    await browse('orders', 'decode=true&jsonIn=key&jsonPath=.&jsonValue=9007199254740992')
+  ).records
+  assert.deepEqual(Object.keys(record?.valueDecoded ?? {}), ['id', 'error'])
+  const { records } = await browse('orders', 'decode=true&jsonPath=item')
+  assert.deepEqual(records, [])
+  const refused = await chronik('consume orders --decode -e')
+  assert.deepEqual([refused.code, refused.out], [1, ''])
 })

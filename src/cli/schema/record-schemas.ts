@@ -46,13 +46,32 @@ export class RecordSchemas {
 
   /** The schema, or why there is none. Fails if the registry is unavailable or denies access. */
   async byId(schemaId: FramedSchemaId, subject: string): Promise<SchemaSource | string> {
-    const found = await this.#registry.find<SchemaJson & { readonly subject?: string }>(
+    const found = await this.#registry.find<SchemaJson>(
       'id' in schemaId
         ? `/schemas/ids/${schemaId.id}?subject=${subjectSegment(subject)}`
         : `/schemas/guids/${schemaId.guid}`,
     )
     if (found === undefined) return `the registry has no schema with ${schemaIdText(schemaId)}`
-    return this.#withReferences(found, found.subject ?? subject)
+    const hasReferences = (found.references ?? []).length > 0
+    return this.#withReferences(
+      found,
+      hasReferences ? await this.#scopeOf(schemaId, subject) : subject,
+    )
+  }
+
+  /** A subject in the schema's context, to which its references are relative. */
+  async #scopeOf(schemaId: FramedSchemaId, subject: string): Promise<string> {
+    if ('id' in schemaId) {
+      const query = `subject=${subjectSegment(subject)}&deleted=true&limit=1`
+      const [user] = await this.#registry.get<string[]>(
+        `/schemas/ids/${schemaId.id}/subjects?${query}`,
+      )
+      return user ?? subject
+    }
+    const [use] = await this.#registry.get<{ context: string }[]>(
+      `/schemas/guids/${schemaId.guid}/ids`,
+    )
+    return use === undefined ? subject : `:${use.context}:${subject}`
   }
 
   async bySubject(subject: string, version: number | 'latest'): Promise<SubjectSchema> {

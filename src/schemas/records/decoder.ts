@@ -105,16 +105,23 @@ export class RecordDecoder<Schema extends SchemaSource = SchemaSource> {
     return results.slice(0, end)
   }
 
+  /** The result for a record that the caller gives up on. */
+  failed(record: FramedRecord, error: string): DecodedParts<Schema> {
+    const result: DecodedParts<Schema> = {}
+    for (const part of this.#options.parts) {
+      const frame = frameOf(record, part)
+      if (frame !== undefined) result[part] = { schemaId: frame.schemaId, error }
+    }
+    return result
+  }
+
   #groupsOf(records: readonly FramedRecord[]): Iterable<Group> {
     const groups = new Map<string, Group>()
     for (const [index, record] of records.entries()) {
       for (const part of this.#options.parts) {
-        const bytes = record[part]
-        if (bytes === null) continue
-        const header = record.headers.findLast(({ key }) => isSchemaIdHeader(key, part))?.value
-        const schemaId = readSchemaId(bytes, header)
-        // Ids are positive, whereas a small big-endian long reads as id 0.
-        if (schemaId === undefined || ('id' in schemaId && schemaId.id <= 0)) continue
+        const frame = frameOf(record, part)
+        if (frame === undefined) continue
+        const { schemaId, payload } = frame
         const name = `${part} ${schemaIdText(schemaId)}`
         let group = groups.get(name)
         if (group === undefined) {
@@ -122,7 +129,7 @@ export class RecordDecoder<Schema extends SchemaSource = SchemaSource> {
           groups.set(name, group)
         }
         group.indexes.push(index)
-        group.payloads.push(framedPayload(bytes, header))
+        group.payloads.push(payload)
       }
     }
     return groups.values()
@@ -161,6 +168,19 @@ export class RecordDecoder<Schema extends SchemaSource = SchemaSource> {
     if (!isMissing) this.#cachedCharacters += schemaCharacters(found)
     return found
   }
+}
+
+function frameOf(
+  record: FramedRecord,
+  part: RecordPart,
+): { readonly schemaId: FramedSchemaId; readonly payload: Uint8Array } | undefined {
+  const bytes = record[part]
+  if (bytes === null) return undefined
+  const header = record.headers.findLast(({ key }) => isSchemaIdHeader(key, part))?.value
+  const schemaId = readSchemaId(bytes, header)
+  // Ids are positive, whereas a small big-endian long reads as id 0.
+  if (schemaId === undefined || ('id' in schemaId && schemaId.id <= 0)) return undefined
+  return { schemaId, payload: framedPayload(bytes, header) }
 }
 
 function jobAt(payloads: readonly Uint8Array[], start: number): readonly Uint8Array[] {

@@ -17,6 +17,7 @@ import {
 import type { OperationInput } from '../operation.ts'
 import { RECORDS_DEFAULT, type recordOperations } from '../operations/records.ts'
 import { bytesFrom, headersFrom, recordJson } from '../record-json.ts'
+import { BrowserDecoding } from '../record-decoding.ts'
 import { recordFilter } from '../record-filter.ts'
 import { parseOffsets, offsetsText, olderOffsets, type ReadRange } from '../record-pages.ts'
 import { scanRecords } from '../record-scan.ts'
@@ -25,12 +26,17 @@ import { timeOf } from '../times.ts'
 type Query = OperationInput<(typeof recordOperations)['records']>['query']
 
 export const recordHandlers: Handlers<typeof recordOperations> = {
-  records: async ({ params: { name: topic }, query }, here, _may, _visit, meter) => {
+  records: async ({ params: { name: topic }, query }, here, _may, _visit, meter, asker) => {
     const start = startOf(query)
     const partitions = chosen(here, topic, { query, start })
     const filter = recordFilter(query)
     let matched = 0
-    const { ranges, result } = await withScanSlot(here, async () => {
+    const decoding =
+      query.decode === 'true' && here.registry !== undefined && asker !== undefined
+        ? new BrowserDecoding(here, here.registry, topic, asker)
+        : undefined
+    const filtersContent = (query.key ?? query.contains ?? query.jsonPath) !== undefined
+    const { ranges, result, decoded } = await withScanSlot(here, async () => {
       meter.beginFetch()
       const found = await rangesOf(here, partitions, { query, start })
       const ranges =
@@ -41,18 +47,20 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
         isolation: query.isolation,
         limit: start.kind === 'latest' ? start.count : query.limit,
         newest: start.kind === 'latest',
+        decode: filtersContent ? decoding?.forFilters.bind(decoding) : undefined,
         matches: (record) => filter(record) && ++matched > 0,
         onRead: (bytes) => meter.fetched(bytes),
       })
-      return { ranges, result }
+      return { ranges, result, decoded: await decoding?.forResponse(result.records) }
     })
     const older = start.kind === 'latest' ? olderOffsets(ranges, result, matched) : new Map()
     return {
-      records: result.records.map(recordJson),
+      records: result.records.map((record, i) => ({ ...recordJson(record), ...decoded?.[i] })),
       next: offsetsText(result.next),
       older: older.size === 0 ? null : offsetsText(older),
       atEnd: result.done,
       scanned: result.scanned,
+      ...(decoding !== undefined && decoding.undecoded > 0 && { undecoded: decoding.undecoded }),
     }
   },
 

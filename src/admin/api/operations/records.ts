@@ -15,6 +15,8 @@ export const SCAN_BYTES_MAX = 32 * MIB
 /** Records and headers of one batch. Each becomes an object, and a few compressed kilobytes can hold millions. */
 export const BATCH_PARTS_MAX = 500_000
 export const SCAN_MS_MAX = 2_000
+/** Of the decoded keys and values in one response. */
+export const DECODED_CHARACTERS_MAX = 16 * MIB
 
 const time = (): z.ZodMiniString => z.string().check(z.minLength(1), z.maxLength(40))
 
@@ -26,6 +28,23 @@ const header = z.strictObject({
   keyBase64: about('The exact bytes of a key that is not valid UTF-8.', z.optional(z.string())),
   value: jsonBytes,
 })
+
+const decoded = named(
+  'Decoded',
+  z.strictObject({
+    id: about('The schema id that the record names.', z.optional(whole())),
+    guid: about('The schema GUID that the record names instead of an id.', z.optional(z.string())),
+    type: z.optional(z.enum(['AVRO', 'PROTOBUF', 'JSON'])),
+    subject: about('A subject that has the schema.', z.optional(z.string())),
+    version: z.optional(whole()),
+    message: about('The full name of the Protobuf message.', z.optional(z.string())),
+    json: about(
+      'The content as JSON text, which keeps 64-bit numbers exact.',
+      z.optional(z.string()),
+    ),
+    error: about('Why `json` is absent.', z.optional(z.string())),
+  }),
+)
 
 const record = named(
   'Record',
@@ -39,6 +58,8 @@ const record = named(
     compression: z.enum(['none', 'gzip', 'snappy', 'lz4', 'zstd']),
     keyBytes: whole(),
     valueBytes: whole(),
+    keyDecoded: z.optional(decoded),
+    valueDecoded: z.optional(decoded),
   }),
 )
 
@@ -125,6 +146,15 @@ export const recordOperations = {
           'exactly), `true`, `false` or `null`.',
         z.optional(z.string()),
       ),
+      jsonIn: about(
+        'Where `jsonPath` looks; by default, in the value.',
+        z.optional(z.enum(['value', 'key'])),
+      ),
+      decode: about(
+        'With `true`, a key or value that names a schema of the registry also comes as `keyDecoded` or `valueDecoded`, and the ' +
+          'filters apply to its JSON. The caller needs Read on a subject that has the schema, and on the subjects that it references.',
+        z.optional(z.enum(['true', 'false'])),
+      ),
     }),
     answer: z.strictObject({
       records: z.array(record),
@@ -143,6 +173,10 @@ export const recordOperations = {
         z.boolean(),
       ),
       scanned: about('The number of records scanned.', whole()),
+      undecoded: about(
+        'The number of scanned records that failed to decode, so that the filters saw their raw bytes. Absent if there are none.',
+        z.optional(whole()),
+      ),
     }),
     errors: ['UNKNOWN_TOPIC_OR_PARTITION'],
   },

@@ -1,0 +1,36 @@
+// The schema of a decoded key or value, or why it was not decoded.
+
+import type { RecordRow } from '../api/types.ts'
+import { href } from '../live/route.ts'
+import { Name } from './name.tsx'
+
+export function SchemaNote(props: {
+  readonly label: string
+  readonly decoded: RecordRow['valueDecoded']
+}) {
+  if (props.decoded === undefined) return null
+  const { id, guid, type, subject, version, message, error } = props.decoded
+  return (
+    <div>
+      <dt>{props.label}</dt>
+      <dd>
+        {type !== undefined && <span class="badge">{type}</span>}
+        {subject !== undefined && (
+          <>
+            <a href={href(['schemas', subject], { version: String(version) })}>
+              <Name text={subject} />, version {version}
+            </a>
+            {', '}
+          </>
+        )}
+        {id === undefined ? `GUID ${guid}` : `id ${id}`}
+        {message !== undefined && `, message ${message}`}
+        {error !== undefined && (
+          <>
+            . Not decoded: <bdi>{error}</bdi>
+          </>
+        )}
+      </dd>
+    </div>
+  )
+}

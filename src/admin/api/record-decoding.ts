@@ -1,0 +1,109 @@
+// Decodes records for one request of the record browser. Schemas are looked up with the caller's ACLs, so they are cached only for that
+// request. The payloads are parsed in a worker thread.
+
+import type { Clock } from '../../env/env.ts'
+import type { LogRecord } from '../../records/read.ts'
+import { RegistryError } from '../../registry/errors.ts'
+import type { RegisteredSchema } from '../../registry/resolve.ts'
+import {
+  type DecodedPart,
+  type DecodedParts,
+  RecordDecoder,
+  schemaIdText,
+} from '../../schemas/records/decoder.ts'
+import type { FramedSchemaId } from '../../schemas/records/framing.ts'
+import type { Asker } from '../../security/authorizer.ts'
+import type { Here } from './here.ts'
+import { DECODED_CHARACTERS_MAX, SCAN_MS_MAX } from './operations/records.ts'
+import type { RecordJson } from './record-json.ts'
+
+type DecodedFields = Pick<RecordJson, 'keyDecoded' | 'valueDecoded'>
+
+/** Raw records stay readable while the registry has no leader. */
+const LOOKUP_MS_MAX = 2000
+const OVER_LIMIT = 'the response reached its limit on decoding; ask for fewer records'
+
+export class BrowserDecoding {
+  /** Scanned records whose key or value failed to decode, so that filters saw its raw bytes. */
+  undecoded = 0
+  readonly #here: Here
+  readonly #topic: string
+  readonly #clock: Pick<Clock, 'monotonicMs'>
+  readonly #decoder: RecordDecoder<RegisteredSchema>
+
+  constructor(here: Here, registry: NonNullable<Here['registry']>, topic: string, asker: Asker) {
+    this.#here = here
+    this.#topic = topic
+    this.#clock = here.kafka.cluster.env.clock
+    this.#decoder = new RecordDecoder({
+      codecs: registry,
+      clock: this.#clock,
+      parts: ['key', 'value'],
+      resolve: (schemaId, subject) =>
+        this.#lookUp(schemaId, registry.resolve({ ...schemaId, subject }, asker)),
+    })
+  }
+
+  /** What the filters see of the first records, at least one. A key that decodes to a string loses its quotes. */
+  async forFilters(records: readonly LogRecord[], untilMs: number): Promise<LogRecord[]> {
+    const results = await this.#decoder.decode(this.#topic, records, untilMs)
+    return results.map(({ key, value }, i) => {
+      const record = records[i]!
+      if ((key?.error ?? value?.error) !== undefined) this.undecoded++
+      const keyText = key?.json?.startsWith('"') ? (JSON.parse(key.json) as string) : key?.json
+      return {
+        ...record,
+        key: keyText === undefined ? record.key : Buffer.from(keyText),
+        value: value?.json === undefined ? record.value : Buffer.from(value.json),
+      }
+    })
+  }
+
+  /** The additional fields of each record of the response. */
+  async forResponse(records: readonly LogRecord[]): Promise<DecodedFields[]> {
+    const untilMs = this.#clock.monotonicMs() + SCAN_MS_MAX
+    const results = await this.#decoder.decode(this.#topic, records, untilMs)
+    let characters = 0
+    const fitting = (part: DecodedPart<RegisteredSchema>): DecodedPart<RegisteredSchema> => {
+      const length = part.json?.length ?? 0
+      if (characters + length > DECODED_CHARACTERS_MAX) {
+        return { schemaId: part.schemaId, error: OVER_LIMIT }
+      }
+      characters += length
+      return part
+    }
+    return records.map((record, i) => {
+      const { key, value }: DecodedParts<RegisteredSchema> =
+        results[i] ?? this.#decoder.failed(record, OVER_LIMIT)
+      return {
+        ...(key && { keyDecoded: decodedJson(fitting(key)) }),
+        ...(value && { valueDecoded: decodedJson(fitting(value)) }),
+      }
+    })
+  }
+
+  async #lookUp(
+    schemaId: FramedSchemaId,
+    lookup: Promise<RegisteredSchema | undefined>,
+  ): Promise<RegisteredSchema | string> {
+    const timeout = Promise.withResolvers<string>()
+    const timer = this.#here.timers.after(LOOKUP_MS_MAX, () =>
+      timeout.resolve('the schema registry did not respond in time'),
+    )
+    try {
+      const found = await Promise.race([lookup, timeout.promise])
+      return found ?? `the registry has no schema with ${schemaIdText(schemaId)}`
+    } catch (error) {
+      if (error instanceof RegistryError) return error.message
+      throw error
+    } finally {
+      timer.cancel()
+    }
+  }
+}
+
+function decodedJson(part: DecodedPart<RegisteredSchema>): NonNullable<RecordJson['valueDecoded']> {
+  const { schemaId, schema, ...outcome } = part
+  const about = schema && { type: schema.type, subject: schema.subject, version: schema.version }
+  return { ...schemaId, ...about, ...outcome }
+}
