@@ -157,10 +157,13 @@ class NodeLossAdmin implements LossAdmin {
     return found
   }
 
-  /** The metadata log records its own voters, so the longest replica knows them best. */
+  /**
+   * The metadata log records its own voters, so the longest replica knows them best. Every member must answer: a learner may hold
+   * committed topics that no voter has any more, and the replicas of a topic that the metadata forgets are deleted.
+   */
   #metadataVoters(): KnownVoters {
-    const initial = nodeIdsOf(this.#options.voters)
-    return { initial, recorded: undefined, holders: [] }
+    const { voters, losses } = this.#options
+    return { initial: nodeIdsOf(voters), recorded: undefined, holders: losses.nodes }
   }
 }
 

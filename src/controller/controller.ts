@@ -115,7 +115,6 @@ export class Controller implements MetadataView {
   readonly #configs: ConfigsInForce
   readonly #bounds: BoundLog
   readonly #isUp: (node: NodeId) => boolean
-  readonly #founders: readonly NodeId[]
   readonly knownLevels: LevelRange
   readonly #buildOf: BuildOf
   readonly #machine: ReplicatedStateMachine<MetadataState, MetadataRecord>
@@ -139,7 +138,6 @@ export class Controller implements MetadataView {
     buildOf = () => ({ levels, version: VERSION }),
   }: ControllerOptions) {
     this.#isUp = isUp
-    this.#founders = members.map((member) => member.nodeId)
     this.knownLevels = levels
     this.#buildOf = buildOf
     this.#nodeId = nodeId
@@ -384,7 +382,7 @@ export class Controller implements MetadataView {
 
   async changeMember(change: MemberChange): Promise<MemberResult> {
     const outcome = await this.#machine.submit((state) =>
-      decideMemberChange(state, change, { founders: this.#founders, broker: this.brokerConfigs() }),
+      decideMemberChange(state, change, { founders: this.#log.voters, broker: this.brokerConfigs() }),
     )
     return outcome.kind === 'done' ? outcome.response : { ...notDone(outcome), nodeId: null }
   }

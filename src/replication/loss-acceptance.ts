@@ -94,6 +94,12 @@ export class LossAcceptance {
     this.#options.calls.handle(method, async (_, body) => encode(await answer(decode(body))))
   }
 
+  /** The present members of the cluster. */
+  get nodes(): readonly NodeId[] {
+    const { nodes } = this.#options
+    return typeof nodes === 'function' ? nodes() : nodes
+  }
+
   async look(groups: Groups): Promise<Looked> {
     return lookedOf(groups, await this.#ask(groups))
   }
@@ -136,8 +142,7 @@ export class LossAcceptance {
 
   /** Each node about its replicas of the groups, in their order. */
   async #ask(groups: Groups, number?: number): Promise<Map<NodeId, Answer | undefined>> {
-    const { nodes } = this.#options
-    const asked = (typeof nodes === 'function' ? nodes() : nodes).map(async (node) => {
+    const asked = this.nodes.map(async (node) => {
       const question: Question = {
         groups: groupsOn(node, groups),
         ...(number === undefined ? {} : { number }),

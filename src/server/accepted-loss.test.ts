@@ -2,8 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { asNodeId } from '../base/brand.ts'
 import { batchOf, fetchValues, produce } from '../broker/testing/requests.ts'
+import { createTopics } from '../protocol/messages/create-topics.ts'
 import { acceptAll, lossesOf, replaceDisks } from './testing/lost-disks.ts'
+import { Moves } from './testing/moves.ts'
 import { SimCluster } from './testing/sim-cluster.ts'
 
 const ALL = [[1, 2, 3]]
@@ -57,6 +60,60 @@ test('one of two disks is lost: nobody can vouch, and the other goes on with wha
   await cluster.settle(back)
   assert.equal(await values(cluster), '0:a')
   await write(cluster, 'b')
+})
+
+test('loss of the metadata waits for a learner, which may hold topics that no voter has', async () => {
+  const cluster = await SimCluster.start()
+  const { network } = cluster.simulation
+  await cluster.join(4)
+  await cluster.pass(1_000)
+  network.partition([['node-1'], ['node-2', 'node-3', 'node-4']])
+  await cluster.pass(4_000)
+  const assignments = [{ partitionIndex: 0, brokerIds: [4] }]
+  const topics = [{ name: 't', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }]
+  const client = await cluster.connect(4)
+  const request = { topics, timeoutMs: 5_000, validateOnly: false }
+  const created = await cluster.settle(client.send(createTopics, 7, request))
+  assert.equal(created.topics[0]?.errorCode, 0)
+  await cluster.pass(500)
+  assert.equal((await cluster.settle(produce(client, 't', batchOf(['a'])))).errorCode, 0)
+  cluster.kill(2)
+  cluster.kill(3)
+  network.heal()
+  await replaceDisks(cluster, 2, 3)
+  const replaced = cluster.begin(2, 3)
+  await cluster.pass(3_000)
+  const { losses } = cluster.node(1)
+  await cluster.settle(losses.acceptLoss({ newDisks: [2, 3], partitions: [] }))
+  await cluster.pass(3_000)
+
+  cluster.kill(4)
+  const partitions = [{ topic: '__cluster_metadata', partition: 0 }]
+  const outcome = await cluster.settle(losses.acceptLoss({ newDisks: [], partitions }))
+  assert.match(outcome?.refused[0]?.why ?? 'accepted', /must be started first.*: 4\./)
+
+  const back = cluster.begin(4)
+  await cluster.pass(3_000)
+  await acceptAll(cluster, 1)
+  await cluster.settle(Promise.all([replaced, back]), 20_000)
+  assert.equal(await values(cluster), '0:a')
+})
+
+test('a learner that became the only metadata voter lets the founder be removed', async () => {
+  const cluster = SimCluster.off({ nodes: 1 })
+  const moves = new Moves(cluster, [1, 2])
+  await cluster.boot(1)
+  await cluster.join(2)
+  cluster.joinsThrough(1, [2])
+  await replaceDisks(cluster, 1)
+  const back = cluster.begin(1)
+  await cluster.pass(3_000)
+  await acceptAll(cluster, 2)
+  await cluster.settle(back, 20_000)
+  const nodeId = asNodeId(1)
+  const { errorCode } = await cluster.settle(moves.metadata.changeMember({ kind: 'leave', nodeId }))
+  assert.equal(errorCode, 0)
+  await cluster.until('removed', () => cluster.node(2).admin.view().nodes.length === 1)
 })
 
 test('accepted twice at once, and with nodes that lose their power meanwhile: nothing of the whole replica goes', async () => {
