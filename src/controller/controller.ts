@@ -382,7 +382,10 @@ export class Controller implements MetadataView {
 
   async changeMember(change: MemberChange): Promise<MemberResult> {
     const outcome = await this.#machine.submit((state) =>
-      decideMemberChange(state, change, { founders: this.#log.voters, broker: this.brokerConfigs() }),
+      decideMemberChange(state, change, {
+        founders: this.#log.voters,
+        broker: this.brokerConfigs(),
+      }),
     )
     return outcome.kind === 'done' ? outcome.response : { ...notDone(outcome), nodeId: null }
   }
