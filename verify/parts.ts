@@ -98,7 +98,10 @@ export const PARTS: readonly Part[] = [
   {
     name: 'registry',
     what: 'the schema registry and schema id validation under failovers and compaction in the simulation',
-    full: [task('sim', '--mode registry --seeds 1000'), task('sim', '--mode registry --bugs')],
+    full: [
+      task('sim', '--mode registry --seeds 1000'),
+      ['node', 'verify/sim/registry/finds-bugs.ts'],
+    ],
     sample: [task('sim', '--mode registry --seeds 100 --minutes 0.2')],
   },
   {

@@ -61,15 +61,13 @@ const OF_THE_REGISTRY: readonly Bug[] = [
   },
   {
     name: 'unchecked-batch-appended',
-    what: 'a batch is appended when the registry does not answer in time',
-    nodes: 3,
-    needs: FAILOVERS,
+    what: 'a batch is appended when the registry cannot check its ids',
+    nodes: 1,
     plant: () =>
-      replace(
-        SchemaIdChecks.prototype,
-        'verdictOf',
-        (_self, original, [batch]) => original(batch) ?? null,
-      ),
+      replace(SchemaIdChecks.prototype, 'verdictOf', (_self, original, [batch]) => {
+        const verdict = original(batch)
+        return verdict?.error === ErrorCode.INVALID_RECORD ? verdict : null
+      }),
   },
 ]
 

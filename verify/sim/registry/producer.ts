@@ -3,9 +3,13 @@
 import { initProducerId } from '../../../src/protocol/messages/init-producer-id.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { BatchBuilder, type BatchOptions } from '../../../src/records/build.ts'
+import { RegistryError } from '../../../src/registry/errors.ts'
+import { SchemaRegistry } from '../../../src/registry/registry.ts'
+import { replace } from '../replace.ts'
 import type { Client } from '../workload/client.ts'
 import { LogCopy } from '../workload/logs.ts'
 import { produceBody } from '../workload/producer.ts'
+import type { WorkloadWorld } from '../workload/world.ts'
 import type { SchemaLedger } from './ledger.ts'
 import type { SharedSubject } from './shared-subject.ts'
 
@@ -16,6 +20,16 @@ export const VALIDATED_TOPIC = {
 const PLACE = { topic: VALIDATED_TOPIC.name, partition: 0 }
 const INVALID_KEY = 'invalid'
 const UNASSIGNED_ID = 1_000_000
+
+/** A batch waits for the registry for longer than a seed's faults last, so some checks are made to fail. Returns what undoes this. */
+export function failSomeIdChecks(world: WorkloadWorld): () => void {
+  const chance = world.simulation.chance.split('id checks')
+  return replace(SchemaRegistry.prototype, 'run', (_self, original, [command, asker]) =>
+    command.kind === 'validateId' && world.isFaulty && chance.chance(0.1)
+      ? Promise.reject(new RegistryError('noLeader', 'a simulated outage'))
+      : original(command, asker),
+  )
+}
 
 export class ValidatedProducer {
   readonly #ledger: SchemaLedger

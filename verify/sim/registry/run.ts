@@ -9,7 +9,7 @@ import type { WorkloadWorld } from '../workload/world.ts'
 import { RegistryEndpoints } from './endpoints.ts'
 import { SchemaLedger } from './ledger.ts'
 import { OwnedSubject } from './owned-subject.ts'
-import { VALIDATED_TOPIC, ValidatedProducer } from './producer.ts'
+import { failSomeIdChecks, VALIDATED_TOPIC, ValidatedProducer } from './producer.ts'
 import { SharedSubject } from './shared-subject.ts'
 
 export function runRegistrySeed(options: SeedOptions): Promise<SeedResult> {
@@ -29,7 +29,7 @@ export function runRegistrySeed(options: SeedOptions): Promise<SeedResult> {
         'log.cleaner.backoff.ms': '300',
         'log.cleaner.delete.retention.ms': options.seed % 2 === 0 ? '0' : '500',
       },
-      instrument: (world) => [endpoints.attach(world)],
+      instrument: (world) => [endpoints.attach(world), failSomeIdChecks(world)],
       create: (world) => new RegistryWorkload(world, new SchemaLedger(world, endpoints)),
     },
   )
