@@ -34,7 +34,13 @@ export const PARTS: readonly Part[] = [
   {
     name: 'exhaustive',
     what: 'every case of the tests that `npm test` only samples',
-    full: [['env', 'EXHAUSTIVE_TESTS=1', ...task('test', 'accepted-loss key-store protocol/fuzz')]],
+    full: [
+      [
+        'env',
+        'EXHAUSTIVE_TESTS=1',
+        ...task('test', 'accepted-loss commands/scaling key-store protocol/fuzz'),
+      ],
+    ],
     sample: [],
   },
   {

@@ -52,7 +52,7 @@ export const commands: readonly CommandEntry[] = [
   },
   {
     name: 'cluster',
-    summary: 'show cluster status, drain nodes, finalize upgrades',
+    summary: 'show status, balance, drain and remove nodes, finalize upgrades',
     load: () => import('./commands/cluster.ts'),
   },
   {

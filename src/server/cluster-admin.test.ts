@@ -44,6 +44,7 @@ test('the node, its topics and partitions', async () => {
     {
       nodeId: 1,
       rack: 'a',
+      role: 'voter',
       kafka: { PLAINTEXT: node.bootstrap },
       up: true,
       bootId,

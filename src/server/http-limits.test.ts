@@ -92,7 +92,8 @@ test('an operation declares the quota of what it may do, and audits no secret', 
     assert.equal(quota === 'none', path === '/session', name)
     if (audit === 'none') assert.ok(quota === 'none' || quota === 'produce', name)
     if (typeof audit !== 'object') continue
-    const changesPartitions = /^(topic\.|partitions\.)/.test(audit.action)
+    // As in Kafka, the mutation quota counts partitions that are created or deleted, not those that move.
+    const changesPartitions = /^(topic\.|partitions\.add)/.test(audit.action)
     assert.equal(quota === 'mutation', changesPartitions, name)
     for (const field of audit.input ?? []) {
       assert.ok(field in { ...body?.shape, ...query?.shape }, `${name} has no field ${field}`)

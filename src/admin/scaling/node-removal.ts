@@ -30,6 +30,18 @@ type Preview = Pick<RemovalReport, 'moves' | 'bytes' | 'obstacles'>
 
 const NO_PREVIEW: Preview = { moves: [], bytes: 0, obstacles: [] }
 
+const ELECTION_MS_MAX = 3_000
+const ELECTION_POLL_MS = 50
+
+/** Waits out an election: a change of the metadata voters is one, and so is the death of the node that is to be removed. */
+export async function hasController({ controller, timers }: ScalingParts): Promise<boolean> {
+  for (let waitedMs = 0; controller.controllerId === undefined; waitedMs += ELECTION_POLL_MS) {
+    if (waitedMs >= ELECTION_MS_MAX) return false
+    await new Promise<void>((resolve) => void timers.after(ELECTION_POLL_MS, resolve))
+  }
+  return true
+}
+
 export class NodeRemoval {
   readonly #parts: ScalingParts
 
@@ -41,6 +53,7 @@ export class NodeRemoval {
     const { controller, probe, tracker, metadataVoters } = this.#parts
     const nodeId = asNodeId(id)
     if (waitMs > 0) await this.#whileLeaving(nodeId, waitMs)
+    if (!controller.image.removedMembers.has(nodeId)) await hasController(this.#parts)
     const { image } = controller
     const state = stateOf(image, nodeId)
     if (state === undefined) return unknownNode(image, nodeId)

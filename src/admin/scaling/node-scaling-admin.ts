@@ -14,7 +14,7 @@ import {
 } from '../../controller/reassignment/membership.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { AdminResult } from '../cluster-admin.ts'
-import { NodeRemoval, type ScalingParts } from './node-removal.ts'
+import { hasController, NodeRemoval, type ScalingParts } from './node-removal.ts'
 import { NO_CONTROLLER, type AdminRefusal, refused, refusedBy } from './results.ts'
 import type {
   BalanceReport,
@@ -62,8 +62,8 @@ export class NodeScalingAdmin implements ScalingAdmin {
 
   async balance({ execute }: { readonly execute: boolean }): Promise<AdminResult<BalanceReport>> {
     const { controller, probe, timers } = this.#parts
-    const { image, controllerId } = controller
-    if (controllerId === undefined) return NO_CONTROLLER
+    if (!(await hasController(this.#parts))) return NO_CONTROLLER
+    const { image } = controller
     const proposal = await proposeBalance(image, probe, timers)
     if (proposal.obstacle !== undefined) return refused('BALANCE_BLOCKED', proposal.obstacle)
     const { moves, nodes } = proposal.plan
@@ -119,7 +119,7 @@ export class NodeScalingAdmin implements ScalingAdmin {
     matches: (moving: MovingPartition) => boolean,
   ): Promise<AdminResult<{ cancelled: number }>> {
     const { controller } = this.#parts
-    if (controller.controllerId === undefined) return NO_CONTROLLER
+    if (!(await hasController(this.#parts))) return NO_CONTROLLER
     const items = [...movingPartitions(controller.image)]
       .filter(matches)
       .map(({ topic, partition }) => ({

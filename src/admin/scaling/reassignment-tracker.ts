@@ -70,6 +70,8 @@ export class ReassignmentTracker {
   #sizes: { atMs: number; asked: Set<LogId>; bytes: ReadonlyMap<LogId, number> } | undefined
   #marks = new Map<LogId, Mark>()
   #samples: Sample[] = []
+  /** How far each move with a learner was when it was first seen with one. */
+  readonly #firstSeen = new Map<LogId, { readonly atMs: number; readonly bytesCopied: number }>()
 
   constructor(options: ReassignmentTrackerOptions) {
     this.#options = options
@@ -94,6 +96,7 @@ export class ReassignmentTracker {
       groups.length === 0 ? [] : host.describeCatchUps(),
     ])
     const byLog = Map.groupBy(catchUps, ({ log }) => log)
+    for (const id of this.#firstSeen.keys()) if (!byLog.has(id)) this.#firstSeen.delete(id)
     const moves: MoveProgress[] = []
     for await (const group of turns.each(groups)) {
       moves.push(this.#progressOf(group, sizes.get(group.id) ?? 0, byLog.get(group.id) ?? []))
@@ -127,7 +130,7 @@ export class ReassignmentTracker {
     const bytes = copies * replicaBytes
     const copying = sum(learners.map(({ bytesDone }) => Math.min(bytesDone, replicaBytes)))
     const bytesCopied = (copies - adding.length) * replicaBytes + copying
-    const rate = sum(learners.map(({ bytesPerSecond }) => bytesPerSecond))
+    const rate = this.#rateOf(group.id, bytesCopied, learners)
     const obstacle = this.#obstacleOf(nodeIdsOf(membership.voters), adding)
     const isCopying = learners.some(({ bytesDone }) => bytesDone < replicaBytes)
     const running = step === undefined ? 'queued' : isCopying ? 'copying' : 'switching'
@@ -138,6 +141,17 @@ export class ReassignmentTracker {
       state: obstacle === null ? running : 'blocked',
       secondsRemaining: isCopying && rate > 0 ? Math.ceil((bytes - bytesCopied) / rate) : null,
     }
+  }
+
+  /** The mean since the move was first seen, because throttled learners take turns, so the leader's recent rate jumps. */
+  #rateOf(id: LogId, bytesCopied: number, learners: readonly CatchUp[]): number {
+    if (learners.length === 0) return 0
+    const atMs = this.#options.env.clock.monotonicMs()
+    const first = this.#firstSeen.get(id) ?? { atMs, bytesCopied }
+    this.#firstSeen.set(id, first)
+    const [ms, bytes] = [atMs - first.atMs, bytesCopied - first.bytesCopied]
+    if (ms >= RATE_WINDOW_MS.min && bytes > 0) return (1000 * bytes) / ms
+    return sum(learners.map(({ bytesPerSecond }) => bytesPerSecond))
   }
 
   #obstacleOf(voters: readonly NodeId[], adding: readonly NodeId[]): string | null {

@@ -21,12 +21,17 @@ import { parseThrottle } from '../scaling/moving.ts'
 import { SimCommands, type SimResult } from '../testing/sim-commands.ts'
 import { command } from './cluster.ts'
 
+/** `npm run verify -- exhaustive` runs these too. */
+const LONG = { skip: process.env['EXHAUSTIVE_TESTS'] === undefined }
+
 let cluster: SimCluster
 let env: Env
+let shell: SimCommands
 
 before(async () => {
   cluster = await SimCluster.start({ nodes: 5 })
   env = cluster.simulation.host('operator').boot()
+  shell = new SimCommands(cluster)
   await cluster.create('orders', { assignments: Array.from({ length: 5 }, () => [1, 2, 3]) })
 })
 
@@ -125,6 +130,34 @@ test('balance only plans, until it is told to execute', async () => {
   assert.equal((JSON.parse(await succeeds('balance --json')) as BalanceReport).partitions, 0)
 })
 
+test('a throttled move shows how far it is and how long it will take', LONG, async () => {
+  await cluster.create('big', { assignments: [[1]] })
+  await shell.out('produce big', { input: `${'x'.repeat(50_000)}\n`.repeat(40) })
+  const client = cluster.client(env)
+  const throttle = (rate: string | null): Promise<void> =>
+    cluster.settle(
+      alterConfig(
+        client,
+        { type: 'broker', name: '' },
+        { 'chronik.reassignment.max.bytes.per.second': rate },
+      ),
+    )
+  await throttle('200000')
+  await fails('reassign big 0 --to 2 --wait-seconds 5', /1 partition moving, .*B to copy/)
+  const { progress, moves } = JSON.parse(await succeeds('reassignments --json')) as Reassignments
+  const { state, bytes, bytesCopied, secondsRemaining } = moves[0]!
+  assert.deepEqual([state, progress.throttle], ['copying', 200_000])
+  assert.ok(bytes > 2e6 && bytesCopied > 0)
+  const expected = (bytes - bytesCopied) / 200_000
+  for (const seconds of [secondsRemaining!, progress.secondsRemaining!]) {
+    assert.ok(seconds > expected / 2 && seconds < expected * 2 + 1, `${seconds} s, not ${expected}`)
+  }
+  await throttle(null)
+  client.close()
+  await succeeds('reassignments big --wait')
+  await shell.out('topic delete big --yes')
+})
+
 test('a move to a node that is down is shown as blocked and stalled, and can be cancelled', async () => {
   await succeeds('reassign orders 0 --to 1,2,3')
   await fails('reassign orders 0 --to 1,9', /broker 9/)
@@ -142,29 +175,35 @@ test('a move to a node that is down is shown as blocked and stalled, and can be 
   assert.equal(await succeeds('reassignments --cancel --wait'), 'cancelled 1 reassignment')
   assert.deepEqual(replicas()[0], [1, 2, 3])
   assert.deepEqual((JSON.parse(await succeeds('reassignments --json')) as Reassignments).moves, [])
+  await cluster.boot(5)
 })
 
-test('the controller replaces the replicas of a dead node, and balances when it is back', async () => {
-  assert.ok(heldBy(5) > 0)
-  const configs = {
-    'chronik.dead.node.replace.after.ms': '10000',
-    'chronik.balance.enable': 'true',
-    'chronik.balance.interval.ms': '1000',
-  }
-  const client = cluster.client()
-  await cluster.settle(alterConfig(client, { type: 'broker', name: '' }, configs))
-  await cluster.until('node 5 holds nothing', () => heldBy(5) === 0, 20_000)
-  await cluster.boot(5)
-  await cluster.until('balanced', () => [1, 2, 3, 4, 5].every((id) => heldBy(id) === 3), 20_000)
-  const off = { 'chronik.balance.enable': null }
-  await cluster.settle(alterConfig(client, { type: 'broker', name: '' }, off))
-  client.close()
-})
+test(
+  'the controller replaces the replicas of a dead node, and balances when it is back',
+  LONG,
+  async () => {
+    assert.ok(heldBy(5) > 0)
+    cluster.kill(5)
+    const configs = {
+      'chronik.dead.node.replace.after.ms': '10000',
+      'chronik.balance.enable': 'true',
+      'chronik.balance.interval.ms': '1000',
+    }
+    const client = cluster.client(env)
+    await cluster.settle(alterConfig(client, { type: 'broker', name: '' }, configs))
+    await cluster.until('node 5 holds nothing', () => heldBy(5) === 0, 20_000)
+    await cluster.boot(5)
+    await cluster.until('balanced', () => [1, 2, 3, 4, 5].every((id) => heldBy(id) === 3), 20_000)
+    const off = { 'chronik.balance.enable': null }
+    await cluster.settle(alterConfig(client, { type: 'broker', name: '' }, off))
+    client.close()
+  },
+)
 
 test('a removal is previewed, confirmed, undone, and repeated through the node that leaves', async () => {
   await fails('remove 9 --yes', /there is no node 9; the cluster has 1, 2, 3, 4, 5/)
   await fails('remove 5', /nothing was changed.*\n.*remove 5.*--yes/)
-  assert.match(await succeeds('remove 5 --dry-run'), /Node 5 is up and holds 3 replicas/)
+  assert.match(await succeeds('remove 5 --dry-run'), /Node 5 is up and holds [23] replicas/)
   await succeeds('remove 5 --yes --no-wait')
   await succeeds('remove 5 --undo')
   await succeeds('reassignments --wait')
@@ -177,8 +216,22 @@ test('a removal is previewed, confirmed, undone, and repeated through the node t
   cluster.kill(5)
 })
 
-test('the replication factor changes, and limits the removal of a dead node', async () => {
-  const shell = new SimCommands(cluster)
+test('a removal waits for the election after the controller has died', async () => {
+  const dead = cluster.node(1).admin.view().controller.leader!
+  const asked = cluster.up.find((id) => id !== dead)!
+  cluster.kill(dead)
+  await cluster.until(
+    'no controller',
+    () => cluster.node(asked).admin.view().controller.leader === null,
+  )
+  assert.match(
+    await succeeds(`remove ${dead} --dry-run`, `node-${asked}:6092`),
+    /is down and holds/,
+  )
+  await cluster.boot(dead)
+})
+
+test('the replication factor changes, and limits the removal of a dead node', LONG, async () => {
   assert.match((await shell.run('topic alter orders -r 5')).said, /5 replicas need 5 nodes/)
   await shell.out('topic alter orders --replication-factor 4')
   assert.ok(replicas().every((ids) => ids.length === 4))
