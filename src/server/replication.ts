@@ -161,6 +161,10 @@ async function openMember(
   })
   options.onWaiting(() => waitsForFormation(formation, node.cluster))
   const unlessRemoved = removalWatch(membership, () => new NodeRemovedError(nodeId))
+  // Law R6: the founders alone can't tell that their cluster exists, if they are all empty and nodes have joined since.
+  if (stored === undefined && file === undefined && cluster.join !== undefined) {
+    await exchange.askSeeds()
+  }
   const isNamed = stored === undefined || stored.clusterId !== undefined
   const { voters, clusterId } = isNamed ? await unlessRemoved(formation.run()) : stored
   if (clusterId !== undefined) membership.bind(clusterId)

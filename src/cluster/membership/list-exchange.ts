@@ -46,8 +46,13 @@ export class ListExchange {
     const { env, cluster, seeds } = options
     this.#options = options
     this.#log = new QuietLog({ ...env, intervalMs: LOG_INTERVAL_MS })
-    cluster.takeMemberRequests((from, connection) => this.#run(this.#serve(from, connection)))
+    cluster.takeMemberRequests((from, connection) => void this.#run(this.#serve(from, connection)))
     this.#timer = env.timers.after(FIRST_CHECK_MS, () => this.#checkPeers(seeds))
+  }
+
+  /** Resolves when each seed has sent its list or has failed to. */
+  async askSeeds(): Promise<void> {
+    await Promise.all(this.#options.seeds.map((seed) => this.#run(this.#call(seed))))
   }
 
   close(): void {
@@ -64,12 +69,12 @@ export class ListExchange {
         mismatch === 'identity' || (mismatch === 'one-way' && membership.list !== undefined),
     )
     for (const address of [...stale.map((state) => state.address), ...also]) {
-      this.#run(this.#call(address))
+      void this.#run(this.#call(address))
     }
   }
 
-  #run(exchange: Promise<void>): void {
-    exchange.catch((error: unknown) => {
+  #run(exchange: Promise<void>): Promise<void> {
+    return exchange.catch((error: unknown) => {
       const { env } = this.#options
       if (!(error instanceof NetError || error instanceof ProtocolError)) {
         return env.host.fatal('a membership request failed', error)

@@ -3,7 +3,7 @@
 import { asNodeId, type NodeId } from '../../base/brand.ts'
 import { type MemberFile, readMemberFile } from '../../cluster/membership/member-file.ts'
 import type { Env } from '../../env/env.ts'
-import { founderOf, raftAddressOf } from '../cluster-options.ts'
+import { type ClusterOptions, founderOf, raftAddressOf } from '../cluster-options.ts'
 import { type ChronikOptions, OptionsError } from '../options.ts'
 import { setAside } from './set-aside.ts'
 
@@ -44,11 +44,22 @@ export async function identify(
   }
   const known = knownIdOf(asked, file, dataDir)
   const nodeId = asNodeId(known ?? asked.nodeId ?? 1)
+  const hasGrown = (file?.list.members.length ?? 1) > 1
+  if (hasGrown && cluster !== undefined && cluster.join === undefined && isSoleFounder(cluster)) {
+    env.log.warn(
+      'this node would found a new cluster if its data directory were ever empty, as after a failed mount: ' +
+        'add --join with the Raft address of another member',
+      { event: 'node' },
+    )
+  }
   const raft = cluster && {
     cluster: { ...cluster, advertisedRaft: raftAddressOf(asked.nodeId, cluster) },
   }
   return { nodeId, isJoining: known === undefined, options: { ...asked, nodeId, ...raft }, file }
 }
+
+/** No other founder could tell this node that its cluster exists. */
+const isSoleFounder = ({ peers = [] }: ClusterOptions): boolean => peers.length <= 1
 
 /** Undefined: the node has to join. */
 function knownIdOf(
@@ -58,13 +69,24 @@ function knownIdOf(
 ): number | undefined {
   const mayJoin = cluster?.join !== undefined
   const founder = cluster && founderOf(given, cluster)
-  if (file === undefined) return founder?.nodeId ?? (mayJoin ? undefined : (given ?? 1))
+  if (file === undefined) {
+    if (cluster?.lostDirectory !== undefined && isSoleFounder(cluster)) {
+      if (mayJoin) return undefined
+      throw new OptionsError(
+        '--lost-directory: without --join, an empty directory would found a new cluster instead of replacing the lost one; ' +
+          'add --join with the Raft address of any other member',
+      )
+    }
+    return founder?.nodeId ?? (mayJoin ? undefined : (given ?? 1))
+  }
   const { nodeId, list } = file
   if (nodeId === null) {
     if (mayJoin) return undefined
     throw new OptionsError(`${dataDir} belonged to a removed node; start it with --join`)
   }
-  if (given !== undefined && given !== nodeId) throw otherNode(dataDir, nodeId, given)
+  // Without an id, `peers` makes this node 1, and it would announce that node's address as its own.
+  const named = given ?? (mayJoin ? undefined : founder?.nodeId)
+  if (named !== undefined && named !== nodeId) throw otherNode(dataDir, nodeId, named)
   if (mayJoin && founder === undefined && list.members.length + list.removed.length === 1) {
     throw new OptionsError(
       `${dataDir} holds the data of a cluster of one node, and clusters can't be merged; give an empty data directory. ` +
