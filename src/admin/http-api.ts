@@ -226,5 +226,5 @@ const tooManyConnections = (): ApiError =>
 const notFound = errorAnswer(
   404,
   'NOT_FOUND',
-  `not found; the valid paths are /livez, /readyz, ${METRICS_PATH} and ${API_PATH}`,
+  `not found; the valid paths are /livez, /readyz, ${METRICS_PATH}, ${API_PATH} and ${REGISTRY_PATH}`,
 )

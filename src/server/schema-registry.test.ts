@@ -9,6 +9,7 @@ import { SCHEMAS_TOPIC } from '../controller/internal-topics.ts'
 import { errorName } from '../protocol/error-codes.ts'
 import { produce } from '../protocol/messages/produce.ts'
 import { type BatchOptions, buildBatch, type NewRecord } from '../records/build.ts'
+import { parseConfigBody } from '../registry/rest/bodies.ts'
 import { frameWithSchemaId } from '../schemas/records/framing.ts'
 import { PatternType, Permission } from '../security/access-rule.ts'
 import { ANONYMOUS } from '../security/principal.ts'
@@ -56,6 +57,7 @@ test('subjects, versions, compatibility and deletion', async () => {
   assert.match(JSON.stringify(verdict), /"is_compatible":false.*required/)
   assert.equal(await api.error('GET /config/a'), 40408)
   assert.equal(await api.error('PUT /config/a', { compatibility: 'SOME' }), 42203)
+  assert.throws(() => parseConfigBody('{"compatibility":"SOME"}'), /Invalid compatibility level/)
   await api.ok('PUT /config/a', { compatibility: 'none' })
   assert.equal(await api.register('a', breaking), 3)
 
@@ -73,6 +75,25 @@ test('subjects, versions, compatibility and deletion', async () => {
   assert.deepEqual(await api.ok('DELETE /subjects/a?permanent=true'), [1, 2, 3])
   assert.equal(await api.error('GET /schemas/ids/3'), 40403)
   await api.ok('GET /schemas/ids/1')
+})
+
+test('a look-up by descriptor, or with normalize, finds text that was registered without it', async () => {
+  const { api } = await oneNode()
+  const proto = (type: string, number = 1) => ({
+    schemaType: 'PROTOBUF',
+    schema: `syntax = "proto3"; package p; message A { ${type} b = ${number}; } message B {}`,
+  })
+  const id = await api.register('a', proto('B'))
+  await api.register('a', proto('B', 2))
+  const { schema } = await api.ok(`GET /schemas/ids/${id}?format=serialized`)
+  const descriptor = { schemaType: 'PROTOBUF', schema }
+  assert.equal((await api.ok('POST /subjects/a', descriptor))['id'], id)
+  assert.equal(await api.error('POST /subjects/a', proto('.p.B')), 40403)
+  assert.equal((await api.ok('POST /subjects/a?normalize=true', proto('p.B')))['id'], id)
+  assert.equal(await api.error('POST /subjects/a?normalize=true', proto('B', 3)), 40403)
+  await api.ok('DELETE /subjects/a/versions/1')
+  assert.equal(await api.error('POST /subjects/a', descriptor), 40403)
+  assert.equal((await api.ok('POST /subjects/a?deleted=true', descriptor))['id'], id)
 })
 
 test('references, contexts, aliases, metadata and modes', async () => {

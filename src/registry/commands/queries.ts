@@ -30,7 +30,7 @@ import {
   canonicalize,
   compatibilityProblems,
   inFormat,
-  matchingVersion,
+  lookUpVersion,
   withDataContract,
 } from './schemas.ts'
 
@@ -109,8 +109,7 @@ const QUERIES: Queries = {
 
   lookUp: async (context, command) => {
     requireVersions(context.table, command.subject, command.deleted)
-    const schema = await canonicalize(context, { ...command, lenient: true })
-    const found = matchingVersion(context.table, command, schema)
+    const found = await lookUpVersion(context, command)
     if (found === undefined) throw schemaNotFound()
     return inFormat(context, found, command.format)
   },

@@ -1,7 +1,12 @@
 // The steps of commands that need a schema format: resolving references, canonical text, compatibility, and other output formats.
 
 import { SCHEMA_LIMITS } from '../../schemas/limits.ts'
-import type { ReferencedSchema, SchemaResult, SchemaSource } from '../../schemas/schema.ts'
+import {
+  isProtoDescriptor,
+  type ReferencedSchema,
+  type SchemaResult,
+  type SchemaSource,
+} from '../../schemas/schema.ts'
 import { AclOperation } from '../../security/rights.ts'
 import { isSameJson, isSameSchema, mergeMetadata, mergeRuleSets } from '../content.ts'
 import { RegistryError } from '../errors.ts'
@@ -67,7 +72,8 @@ export async function canonicalize(
   { table, access, formats }: RegistryQueryContext,
   { subject, input, lenient, ...options }: CanonicalizeOptions,
 ): Promise<SchemaContent> {
-  if (input.schema === '') throw invalid('the schema is empty')
+  if (input.schema === '')
+    throw invalid('the field "schema" is missing or empty; it takes the schema as a string')
   const normalize = options.normalize || table.effectiveConfig(subject).normalize === true
   const references = input.references.map((reference) => {
     const target = referencedSubject(subject, reference)
@@ -84,8 +90,50 @@ export async function canonicalize(
   if (!normalize && table.versions(subject).some((one) => isSameSchema(one, given))) return given
   const parsed = valueOf(await formats.parse(schemaSourceOf(table, subject, given), { lenient }))
   if (!normalize) return { ...given, schema: parsed.text }
-  const sorted = references.toSorted((a, b) => (a.name < b.name ? -1 : 1))
-  return { ...given, schema: parsed.normalized, references: sorted }
+  return { ...given, schema: parsed.normalized, references: sortedByName(references) }
+}
+
+const sortedByName = (references: readonly SchemaReference[]): SchemaReference[] =>
+  references.toSorted((a, b) => (a.name < b.name ? -1 : 1))
+
+/** Bounds the work of a look-up that finds nothing. */
+const VERSIONS_NORMALIZED_MAX = 20
+
+/**
+ * The version that a look-up finds. If no stored text equals the input, and the input is to be normalized or is a Protobuf descriptor,
+ * which does not record how names were written, the newest versions are compared in their normalized forms. Throws RegistryError.
+ */
+export async function lookUpVersion(
+  context: RegistryQueryContext,
+  command: Omit<CanonicalizeOptions, 'lenient'> & { readonly deleted: boolean },
+): Promise<SubjectVersion | undefined> {
+  const { table, formats } = context
+  const { subject, input, deleted } = command
+  const lenient = true
+  const exact = matchingVersion(
+    table,
+    command,
+    await canonicalize(context, { ...command, lenient }),
+  )
+  const ignoresSpelling =
+    command.normalize ||
+    table.effectiveConfig(subject).normalize === true ||
+    (input.schemaType === 'PROTOBUF' && isProtoDescriptor(input.schema))
+  if (exact !== undefined || !ignoresSpelling) return exact
+  const wanted = await canonicalize(context, { ...command, normalize: true, lenient })
+  const candidates = table
+    .versions(subject)
+    .filter((one) => one.schemaType === wanted.schemaType && (deleted || !one.deleted))
+    .slice(-VERSIONS_NORMALIZED_MAX)
+    .filter((one) => isSameJson(sortedByName(one.references), wanted.references))
+  for (const one of candidates.toReversed()) {
+    // It may have been deleted, with its references, while another was being parsed.
+    if (table.version(subject, one.version) === undefined) continue
+    const parsed = valueOf(await formats.parse(schemaSourceOf(table, subject, one), { lenient }))
+    const found = parsed.normalized === wanted.schema && matchingVersion(table, command, one)
+    if (found) return found
+  }
+  return undefined
 }
 
 /** Adds the metadata and rules that a new version gets: the input's or else the latest version's, between those of the config. */

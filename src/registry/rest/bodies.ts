@@ -39,8 +39,8 @@ class Fields {
     this.#values = new Map(Object.entries(value).filter(([, field]) => field !== null))
   }
 
-  error(problem: string): RegistryError {
-    return new RegistryError(this.#code, `Invalid request: ${problem}.`)
+  error(problem: string, what = 'request'): RegistryError {
+    return new RegistryError(this.#code, `Invalid ${what}: ${problem}.`)
   }
 
   raw(name: string): unknown {
@@ -68,11 +68,16 @@ class Fields {
     throw this.error(`${name} must be an integer from -1 to ${SCHEMA_ID_MAX}`)
   }
 
-  oneOf<Value extends string>(name: string, values: readonly Value[]): Value | undefined {
+  /** Clients match on the start of Confluent's message, so `what` is its word for the field. */
+  oneOf<Value extends string>(
+    name: string,
+    values: readonly Value[],
+    what = 'request',
+  ): Value | undefined {
     const given = this.string(name)?.toUpperCase() ?? ''
     const value = values.find((one) => one === given)
     if (given === '' || value !== undefined) return value
-    throw this.error(`${name} must be one of ${values.join(', ')}`)
+    throw this.error(`${name} must be one of ${values.join(', ')}`, what)
   }
 
   array(name: string): readonly unknown[] | undefined {
@@ -219,8 +224,8 @@ export function parseConfigBody(body: string): RegistryConfig {
   if (alias !== undefined && alias !== '') parseSubject(alias, DEFAULT_CONTEXT)
   const config = present({
     compatibilityLevel:
-      fields.oneOf('compatibility', COMPATIBILITY_LEVELS) ??
-      fields.oneOf('compatibilityLevel', COMPATIBILITY_LEVELS),
+      fields.oneOf('compatibility', COMPATIBILITY_LEVELS, 'compatibility level') ??
+      fields.oneOf('compatibilityLevel', COMPATIBILITY_LEVELS, 'compatibility level'),
     compatibilityPolicy: fields.oneOf('compatibilityPolicy', ['STRICT', 'LENIENT'] as const),
     compatibilityGroup: fields.string('compatibilityGroup'),
     alias,
@@ -236,7 +241,7 @@ export function parseConfigBody(body: string): RegistryConfig {
 
 export function parseModeBody(body: string): RegistryMode {
   const fields = bodyFields(body, 'invalidMode')
-  const mode = fields.oneOf('mode', REGISTRY_MODES)
+  const mode = fields.oneOf('mode', REGISTRY_MODES, 'mode')
   if (mode !== undefined) return mode
   throw fields.error(`mode must be one of ${REGISTRY_MODES.join(', ')}`)
 }

@@ -7,7 +7,7 @@ import {
   FileDescriptorSetSchema,
 } from '@bufbuild/protobuf/wkt'
 import { inReference, InvalidSchemaError, quoteExcerpt } from '../errors.ts'
-import type { SchemaParseOptions, SchemaSource } from '../schema.ts'
+import { isProtoDescriptor, type SchemaParseOptions, type SchemaSource } from '../schema.ts'
 import { builtInProtoFile } from './built-ins.ts'
 import { ProtoFile } from './file.ts'
 import { interpretOptions, isCustomOption, recoverOptions } from './interpret.ts'
@@ -97,8 +97,7 @@ class ProtoLoader {
 
   /** A descriptor is printed and parsed again, so that it is validated like text and equals the text that is stored. */
   #descriptorAsText(name: string, text: string): string | undefined {
-    // Text that declares anything has a semicolon or a brace.
-    if (!/^[A-Za-z0-9+/]+={0,2}$/.test(text.trim())) return undefined
+    if (!isProtoDescriptor(text)) return undefined
     const proto = refusedByLibrary(
       () => fromBinary(FileDescriptorProtoSchema, Buffer.from(text, 'base64')),
       'line 1: neither .proto text nor a base64 FileDescriptorProto: ',
