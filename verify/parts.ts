@@ -111,6 +111,16 @@ export const PARTS: readonly Part[] = [
     sample: [task('sim', '--mode registry --seeds 100 --minutes 0.2')],
   },
   {
+    name: 'membership',
+    what: 'joins, removals, reassignments and the balancer under faults in the simulation; elections among 24 nodes',
+    full: [
+      task('sim', '--mode membership --seeds 1000'),
+      ['node', 'verify/sim/membership/finds-bugs.ts'],
+      ['node', 'verify/sim/membership/elections.ts'],
+    ],
+    sample: [task('sim', '--mode membership --seeds 100 --minutes 0.4')],
+  },
+  {
     name: 'storage',
     what: 'the storage engine under simulated kills and power cuts; random histories of tiered topics',
     full: [
@@ -121,7 +131,7 @@ export const PARTS: readonly Part[] = [
   },
   {
     name: 'model',
-    what: 'replication and transactions as TLA+ models, and their broken variants',
+    what: 'replication, voter changes and transactions as TLA+ models, and their broken variants',
     full: [task('model')],
     sample: [],
   },

@@ -2,6 +2,7 @@
 
 import type { Prng } from '../../src/env/sim/prng.ts'
 import type { Simulation } from '../../src/env/sim/simulation.ts'
+import type { ReleasedVersion } from '../released/releases.ts'
 import { DISK_BUGS } from './bugs-disk.ts'
 import { CONSENSUS_BUGS } from './bugs-consensus.ts'
 import { DAMAGE_BUGS } from './bugs-damage.ts'
@@ -17,7 +18,7 @@ import { IDENTITY_BUGS } from './bugs-identity.ts'
 import { GROUP_BUGS } from './groups/bugs.ts'
 import type { GroupKind } from './groups/run.ts'
 import { MEMBERSHIP_BUGS } from './membership/bugs.ts'
-import type { Scenario } from './membership/plan.ts'
+import type { MoveStep, Scenario } from './membership/plan.ts'
 import type { EnvWrap } from './node.ts'
 import { OPERATOR_BUGS } from './operators/bugs.ts'
 import type { OperatorConditions } from './operators/plan.ts'
@@ -36,13 +37,17 @@ export interface Bug {
   /** Where one node can't show it. */
   readonly nodes?: number
   /** Where it takes the released build beside today's, which alone has the error. */
-  readonly builds?: '0.1.0'
+  readonly builds?: ReleasedVersion
   readonly needs?: Conditions
   readonly operatorNeeds?: OperatorConditions
   /** The kind of group that shows it, in the group simulation. */
   readonly group?: GroupKind
   /** The scenario that shows it, in the membership simulation. */
   readonly scenario?: Scenario
+  /** The steps of a move at which its faults are aimed. */
+  readonly steps?: readonly MoveStep[]
+  /** Whether it needs markers to be compacted away within a second. */
+  readonly compactsEagerly?: true
   /** Where a short seed can't show it. */
   readonly mode?: 'full' | OwnMode
 }

@@ -127,6 +127,10 @@ export class SimNode {
     return this.#chronik !== undefined && this.host.alive && !this.host.paused
   }
 
+  get runsRelease(): boolean {
+    return this.#begun === 'released'
+  }
+
   /** What its operator tells it; undefined while it does not run. */
   get admin(): ClusterAdmin | undefined {
     return this.#chronik?.admin

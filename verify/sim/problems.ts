@@ -61,7 +61,9 @@ export const problemMeanings = {
   'deleted-too-early': 'A replica was deleted before its removal was committed and recorded.',
   'healed-too-early':
     'A suspect replica was healed before every other voter had confirmed the term.',
-  'wrong-member': 'A node was admitted twice, under a wrong id, or below the feature level.',
+  'tombstones-not-kept': 'Compaction was free to remove tombstones that a learner had yet to copy.',
+  'wrong-member': 'A node was admitted twice, or under a wrong id.',
+  'below-level': 'A partition was reassigned before the feature level allowed it.',
   'move-stalled': 'A partition took no writes for 5 s after its new replica had died.',
   'change-stuck': 'After the faults had ended, a join, removal or reassignment did not finish.',
   'two-owners': 'Two members of a group owned one partition at the same time.',

@@ -40,16 +40,16 @@ const removed = [...joint, ...won('a', 2, 'cd', 'abd'), ...stored('ad', 2)]
 export const soundMembershipBounds: readonly MembershipBounds[] = [
   { ...four, epochs: 3 },
   { ...four, epochs: 3, resets: true, deletes: true },
+  { nodes: 'abc', initial: 'a', targetSizes: [1, 2, 3], epochs: 3, resets: true, deletes: true },
+  { ...five, epochs: 2, resets: true, deletes: true },
   { ...concurrent, epochs: 2 },
+  { ...concurrent, epochs: 3, deletes: true, script: removed },
 ]
 
 /** Checked with `--large`. */
 export const largeMembershipBounds: readonly MembershipBounds[] = [
   four,
   { ...four, epochs: 3, records: 1 },
-  { ...five, epochs: 2, resets: true, deletes: true },
-  { nodes: 'abc', initial: 'a', targetSizes: [1, 2, 3], epochs: 3, resets: true, deletes: true },
-  { ...concurrent, epochs: 3, deletes: true, script: removed },
   { ...concurrent, epochs: 2, damages: 1, script: [...joint, step('Commit', 1, 0)] },
 ]
 

@@ -1,7 +1,9 @@
 // Planted bugs of voter changes and of joining: each breaks one rule.
 
 import { asOffset } from '../../../src/base/brand.ts'
+import { Level } from '../../../src/base/format-level.ts'
 import { VoterSet } from '../../../src/base/voter-set.ts'
+import { ClusterNode } from '../../../src/cluster/cluster-node.ts'
 import { METADATA_LOG_ID } from '../../../src/controller/metadata-image.ts'
 import { ProgressTracker } from '../../../src/raft/progress-tracker.ts'
 import { Raft } from '../../../src/raft/raft.ts'
@@ -14,6 +16,7 @@ import { MultiRaft } from '../../../src/replication/multiraft.ts'
 import { RemoteStarts } from '../../../src/replication/remote-starts.ts'
 import { Admission } from '../../../src/server/members/admission.ts'
 import { LocalStore } from '../../../src/storage/local-store.ts'
+import { LATEST_RELEASE } from '../../released/releases.ts'
 import type { Bug } from '../bugs.ts'
 import type { ProblemName } from '../problems.ts'
 import { replace, replaceGetter } from '../replace.ts'
@@ -22,8 +25,6 @@ export interface MembershipBug extends Bug {
   /** The finding that must show it. */
   readonly foundAs: ProblemName
 }
-
-const FAILOVERS = { faults: ['kill-leader', 'depose-leader'] } as const
 
 const together =
   (...undo: (() => void)[]) =>
@@ -48,10 +49,11 @@ function beginsWith(choose: (ended: VoterSet, planned: VoterSet) => VoterSet): (
 const OF_VOTERS: readonly MembershipBug[] = [
   {
     name: 'voters-once-committed',
-    what: 'a replica uses a configuration only once it is committed',
+    what: 'a follower uses a configuration only once it is committed',
     foundAs: 'wrong-voters',
     plant: () =>
-      replaceGetter(Replica.prototype, 'voters', ({ log, commit }, original) =>
+      replaceGetter(Replica.prototype, 'voters', ({ self, hardState, log, commit }, original) =>
+        hardState.votedFor !== self &&
         log.epochs.entries.some(({ epoch }) => epoch === commit.epoch)
           ? log.votersIn(commit.epoch)
           : original(),
@@ -79,7 +81,7 @@ const OF_VOTERS: readonly MembershipBug[] = [
     name: 'learner-campaigns',
     what: 'a replica campaigns although its configuration does not name it',
     foundAs: 'learner-campaigned',
-    needs: FAILOVERS,
+    needs: { faults: ['kill-majority'] },
     plant: () => replace(Replica.prototype, 'isVoter', () => true),
   },
   {
@@ -92,7 +94,8 @@ const OF_VOTERS: readonly MembershipBug[] = [
     name: 'joint-epoch-not-committed',
     what: 'any winner whose log ends in a joint epoch finishes the change',
     foundAs: 'illegal-change',
-    needs: FAILOVERS,
+    needs: { faults: ['kill-leader'], syncSlowness: 20 },
+    steps: ['joint epoch begun'],
     plant: () => beginsWith((ended, planned) => (ended.isJoint ? ended.final : planned)),
   },
   {
@@ -114,7 +117,10 @@ const OF_VOTERS: readonly MembershipBug[] = [
     name: 'reset-without-floor',
     what: 'a log reset sets no floor',
     foundAs: 'floor-lost',
-    needs: { faults: ['long-down', 'depose-leader'] },
+    needs: { faults: ['long-down'] },
+    scenario: 'replace',
+    steps: ['final epoch committed'],
+    compactsEagerly: true,
     plant: () => replace(Replica.prototype, 'raiseFloor', () => {}),
   },
   {
@@ -197,6 +203,13 @@ const OF_REPLICAS: readonly MembershipBug[] = [
       }),
   },
   {
+    name: 'compaction-ignores-learners',
+    what: 'compaction removes tombstones below the high watermark while a learner is copying',
+    foundAs: 'tombstones-not-kept',
+    plant: () =>
+      replaceGetter(RaftLog.prototype, 'tombstonesKeptFrom', ({ highWatermark }) => highWatermark),
+  },
+  {
     name: 'learner-skips-unuploaded',
     what: 'a new replica of a tiered topic begins at the high watermark, not at the end of the manifest',
     foundAs: 'released-too-much',
@@ -216,6 +229,27 @@ const OF_REPLICAS: readonly MembershipBug[] = [
 ]
 
 const OF_NODES: readonly MembershipBug[] = [
+  {
+    name: 'membership-without-level',
+    what: 'partitions may be reassigned at the feature level of version 0.2.0',
+    foundAs: 'below-level',
+    builds: '0.2.0',
+    plant: () => {
+      const { MEMBERSHIP } = Level
+      Object.assign(Level, { MEMBERSHIP: LATEST_RELEASE.level })
+      return () => void Object.assign(Level, { MEMBERSHIP })
+    },
+  },
+  {
+    name: 'unknown-members-refused',
+    what: 'a node that was away never learns of the members that joined meanwhile',
+    foundAs: 'change-stuck',
+    scenario: 'away',
+    plant: () =>
+      replace(ClusterNode.prototype, 'peerStates', (_self, original) =>
+        original().map((state) => ({ ...state, mismatch: undefined })),
+      ),
+  },
   {
     name: 'join-forgets-replaced-disks',
     what: 'a joining node is not told which directories were replaced',

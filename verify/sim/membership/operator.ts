@@ -20,6 +20,8 @@ import type { WorkloadWorld } from '../workload/world.ts'
 
 const RESPONSE_MS_MAX = 500
 const RETRY_MS = 100
+/** Read once, because a planted bug changes it. */
+const LEVEL = Level.MEMBERSHIP
 
 export class Operator {
   readonly world: WorkloadWorld
@@ -48,8 +50,25 @@ export class Operator {
   awaitLevel(): Promise<void> {
     return this.until('the feature level', () => {
       const { image } = this.world.invariants
-      return image !== undefined && levelOf(image) >= Level.MEMBERSHIP
+      return image !== undefined && levelOf(image) >= LEVEL
     })
+  }
+
+  /** During a rolling upgrade, every reassignment must be refused. */
+  async moveBelowLevel(): Promise<void> {
+    const { world, chance } = this
+    await world.until(() => world.invariants.image !== undefined)
+    while (levelOf(this.image) < LEVEL && world.problems.length === 0) {
+      const place = chance.pick(this.places())
+      const isAccepted = await this.reassign(place, this.targetOf(place).toReversed())
+      if (levelOf(this.image) >= LEVEL) return
+      world.count('reassignments tried below the level')
+      if (isAccepted) {
+        const text = `it was reassigned at feature level ${levelOf(this.image)}`
+        world.report({ name: 'below-level', where: nameOf(place), text })
+      }
+      await world.sleep(RETRY_MS)
+    }
   }
 
   /** Starts the next spare, and resolves once it is a broker. */
@@ -155,7 +174,7 @@ export class Operator {
   /** One attempt. False: it was refused, or its outcome is unknown. */
   async command(what: string, run: Command): Promise<boolean> {
     const { world } = this
-    const up = world.rig.nodes.filter((node) => node.isUp && !node.isRemoved())
+    const up = world.rig.nodes.filter((node) => node.isUp && !node.runsRelease && !node.isRemoved())
     if (up.length === 0) return false
     const node = this.chance.pick(up)
     const result = await Promise.race([run(node.metadata!), world.sleep(RESPONSE_MS_MAX)])

@@ -41,6 +41,15 @@ export const MOVE_STEPS = [
 export type MoveStep = (typeof MOVE_STEPS)[number]
 
 const DAMAGES_FROM = 4_000
+/** A copy then takes up to a second, so that faults, compaction and cancellations meet it. */
+const THROTTLE_CONFIGS = { 'chronik.reassignment.max.bytes.per.second': '40000' }
+/** Markers go within a second, so that a replica that was down needs a log reset. */
+const EAGER_CLEANER_CONFIGS = {
+  'log.roll.ms': '200',
+  'log.cleaner.backoff.ms': '200',
+  'log.cleaner.delete.retention.ms': '0',
+}
+const BALANCER_CONFIGS = { 'chronik.balance.enable': 'true', 'chronik.balance.interval.ms': '1000' }
 
 /** Consecutive seeds take the scenarios in turn. */
 export const scenarioOf = ({ seed, bug }: SeedOptions): Scenario =>
@@ -53,13 +62,33 @@ export function planMembership(
 ): WorkloadPlan {
   const scenario = scenarioOf(options)
   const { nodes, spares } = MACHINES[scenario]
-  const moments = [...MOVE_STEPS, ...MOVE_STEPS, 'replica deleted', 'end', 'produce done']
+  const moments = options.bug?.steps ?? [
+    ...MOVE_STEPS,
+    ...MOVE_STEPS,
+    'replica deleted',
+    'end',
+    'produce done',
+  ]
   // The faults are drawn for a cluster even if it begins as a single node.
   const drawn = { ...options, nodes: Math.max(3, nodes), builds: 'one' } as const
   const base = planWorkload(chance, drawn, { ...needs, moments })
   const upgrade = planUpgrade(chance.split('upgrade'), nodes, options)
-  const plan = { ...base, ...upgrade, nodes, spares, leisure: chance.pick([1, 3, 3, 3]) }
+  const slowness = options.bug?.needs?.syncSlowness
+  const common = {
+    ...base,
+    ...upgrade,
+    nodes,
+    spares,
+    leisure: 3,
+    syncSlowness: base.syncSlowness.map((drawn) => slowness ?? drawn),
+  }
+  const compactsEagerly = options.bug?.compactsEagerly ?? chance.split('cleaner').chance(0.25)
+  const plan = withConfigs(compactsEagerly ? { ...common, leisure: 1 } : common, {
+    ...(compactsEagerly ? EAGER_CLEANER_CONFIGS : {}),
+    ...(chance.split('throttle').chance(0.3) ? THROTTLE_CONFIGS : {}),
+  })
   if (scenario === 'new-replica-dies') return { ...plan, faults: [], aimed: [] }
+  if (scenario === 'balance') return withConfigs(plan, BALANCER_CONFIGS)
   if (scenario !== 'damage') return plan
   const names = options.bug?.needs?.damages ?? [
     chance.pick(['journal-damage', 'new-disk'] as const),
@@ -68,6 +97,11 @@ export function planMembership(
     return { name, index: DAMAGES_FROM + i, atMs: chance.between(50, plan.durationMs - 800) }
   })
   return { ...plan, faults: [...plan.faults, ...damages], victim: chance.between(1, nodes) }
+}
+
+function withConfigs(plan: WorkloadPlan, configs: Readonly<Record<string, string>>): WorkloadPlan {
+  const { released = {}, today = {} } = plan.configs ?? {}
+  return { ...plan, configs: { released, today: { ...today, ...configs } } }
 }
 
 /** Some clusters are formed by the released build, and change their members after a rolling upgrade. */

@@ -82,7 +82,7 @@ export class QuorumWatch implements ReplicaWatch {
     if (isBefore(replica.end, raft.end) && raft.role !== 'leader') this.#received(facts, replica)
     if (raft.role === 'leader' && isBefore(replica.commit, raft.commit))
       this.#committed(facts, replica)
-    if (facts.history.hasChanged) this.#checkFloor(facts, replica)
+    if (this.#isRecorded(facts.history)) this.#checkFloor(facts, replica)
     replica.end = raft.end
     replica.commit = raft.commit
     replica.voters = raft.voters
@@ -107,6 +107,11 @@ export class QuorumWatch implements ReplicaWatch {
     } else if (message.kind === 'clear') {
       this.#checkHealing(facts, replica, to, message.round)
     }
+  }
+
+  /** The released build stores no floors, and its votes and acknowledgements are not recorded. It is gone before any voters change. */
+  #isRecorded({ hasChanged }: VoterHistory): boolean {
+    return hasChanged || this.#world.plan.builds === undefined
   }
 
   #factsOf(group: ObservedGroup): GroupFacts {
@@ -140,10 +145,8 @@ export class QuorumWatch implements ReplicaWatch {
     const { node, end: parent } = leader
     const { term, voters, end: start } = leader.group.raft
     const [before, sets] = [history.setsOf(parent.epoch), sorted(voters.sets)]
-    // Votes of the released build are not recorded.
-    const isJudged = history.hasChanged || this.#world.plan.builds === undefined
     const voted = (id: number): boolean => id === node || replicas.get(id)?.votes.get(term) === node
-    if (isJudged && !hasQuorum(before, voted)) {
+    if (this.#isRecorded(history) && !hasQuorum(before, voted)) {
       this.#fail('no-quorum', leader, `won term ${term} without a quorum of ${textOfSets(before)}`)
     }
     const obstacle = this.#obstacleOf(history, leader, sets)
@@ -211,8 +214,7 @@ export class QuorumWatch implements ReplicaWatch {
     const sets = history.setsOf(term)
     const durableOn = (id: number): Position =>
       id === leader.node ? stored.durable : (replicas.get(id)?.acks.get(term)?.durable ?? NOTHING)
-    const isJudged = history.hasChanged || this.#world.plan.builds === undefined
-    if (isJudged && !hasQuorum(sets, (id) => !isBefore(durableOn(id), commit))) {
+    if (this.#isRecorded(history) && !hasQuorum(sets, (id) => !isBefore(durableOn(id), commit))) {
       this.#fail(
         'no-quorum',
         leader,
@@ -239,6 +241,9 @@ export class QuorumWatch implements ReplicaWatch {
         replica,
         `held ${at(held)}, and ends at ${at(raft.end)} with ${floor}`,
       )
+    }
+    if (isBefore(raft.end, held) && !isBefore(replica.end, held)) {
+      this.#world.count('log resets below a held commit')
     }
     const holds = isBefore(stored.durable, raft.commit) ? held : raft.commit
     if (isBefore(held, holds) && isMember(history.setsOf(holds.epoch), replica.node)) {

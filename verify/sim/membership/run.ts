@@ -8,6 +8,7 @@ import { transactionNeeds, TransactionWorkload } from '../transactions/run.ts'
 import { runWorkload, STAGE_MS_MAX, type Workload } from '../workload/run.ts'
 import type { WorkloadWorld } from '../workload/world.ts'
 import { watchDeletions } from './deletions.ts'
+import { watchKeptTombstones } from './kept-tombstones.ts'
 import { killedAt, PROBE } from './new-replica-dies.ts'
 import { Operator } from './operator.ts'
 import { MOVE_STEPS, planMembership, type Scenario, scenarioOf } from './plan.ts'
@@ -26,7 +27,12 @@ const COUNTERS = [
   ...['removed live nodes', 'removed dead nodes', 'removed founders', 'removed controllers'],
   ...['cancelled removals', 'reassignments', 'cancelled reassignments', 'retargeted reassignments'],
   ...['changed replication factors', 'voter changes', 'repeated joint epochs', 'deleted replicas'],
-  ...['healings after a voter change', 'trims after a voter change'],
+  ...[
+    'healings after a voter change',
+    'trims after a voter change',
+    'log resets below a held commit',
+  ],
+  ...['balanced clusters', 'reassignments tried below the level'],
   ...MOVE_STEPS.map(killedAt),
 ]
 
@@ -39,7 +45,12 @@ export function runMembershipSeed(options: SeedOptions): Promise<SeedResult> {
     plan: (chance) => planMembership(chance, options, needs),
     instrument: (world) => {
       watch = new QuorumWatch(world)
-      return [forbidOrphans(world), watchLogStarts(watch), ...watchDeletions(world, watch)]
+      return [
+        forbidOrphans(world),
+        watchLogStarts(watch),
+        watchKeptTombstones(world),
+        ...watchDeletions(world, watch),
+      ]
     },
     create: (world) => new MembershipWorkload(world, scenarioOf(options), watch),
   })
@@ -79,6 +90,7 @@ class MembershipWorkload implements Workload {
   start(): void {
     this.#clients.start()
     this.#checkRegularly()
+    if (this.#world.plan.builds !== undefined) void this.#operator.moveBelowLevel()
   }
 
   disturb(): void {

@@ -19,10 +19,7 @@ export const SCENARIO_PLAYS: Readonly<
     Promise.all([removeDead(operator), keepMoving(operator, SAFE_FACTOR, 800, 3)]),
   away,
   damage: (operator) => Promise.all([joinLater(operator), keepMoving(operator, SAFE_FACTOR, 200)]),
-  balance: async (operator) => {
-    await operator.join()
-    await keepMoving(operator, SAFE_FACTOR)
-  },
+  balance,
   'new-replica-dies': killNewReplica,
 }
 
@@ -77,6 +74,14 @@ async function removeDead(operator: Operator): Promise<void> {
   node.retire()
   if (diesFirst) await operator.join()
   await operator.remove(node)
+}
+
+async function balance(operator: Operator): Promise<void> {
+  const { id } = await operator.join()
+  await operator.until(`the balancer to give node ${id} a replica`, () =>
+    operator.places().some((place) => operator.targetOf(place).includes(id)),
+  )
+  operator.world.count('balanced clusters')
 }
 
 /** The node that was away knows none of the remaining members when it returns. */
