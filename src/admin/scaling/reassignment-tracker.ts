@@ -51,6 +51,12 @@ interface Mark {
   readonly atMs: number
 }
 
+/** What a group's leader last reported during one step. */
+interface LastReport {
+  readonly stepId: number
+  readonly catchUps: readonly CatchUp[]
+}
+
 interface Sample {
   readonly atMs: number
   readonly partitions: number
@@ -69,6 +75,7 @@ export class ReassignmentTracker {
   #latest: { atMs: number; image: MetadataImage; result: Promise<TrackedReassignments> } | undefined
   #sizes: { atMs: number; asked: Set<LogId>; bytes: ReadonlyMap<LogId, number> } | undefined
   #marks = new Map<LogId, Mark>()
+  #reports = new Map<LogId, LastReport>()
   #samples: Sample[] = []
   /** How far each move with a learner was when it was first seen with one. */
   readonly #firstSeen = new Map<LogId, { readonly atMs: number; readonly bytesCopied: number }>()
@@ -98,15 +105,26 @@ export class ReassignmentTracker {
     const byLog = Map.groupBy(catchUps, ({ log }) => log)
     for (const id of this.#firstSeen.keys()) if (!byLog.has(id)) this.#firstSeen.delete(id)
     const moves: MoveProgress[] = []
+    const reports = new Map<LogId, LastReport>()
     for await (const group of turns.each(groups)) {
-      moves.push(this.#progressOf(group, sizes.get(group.id) ?? 0, byLog.get(group.id) ?? []))
+      const stepId = group.reassignment.step?.id
+      const known = byLog.get(group.id) ?? this.#rememberedOf(group.id, stepId)
+      if (stepId !== undefined) reports.set(group.id, { stepId, catchUps: known })
+      moves.push(this.#progressOf(group, sizes.get(group.id) ?? 0, known, byLog.has(group.id)))
     }
+    this.#reports = reports
     const byState = Map.groupBy(moves, ({ state }) => state)
     return {
       progress: this.#totalsOf(moves, sum(catchUps.map(({ bytesPerSecond }) => bytesPerSecond))),
       moves: STATE_ORDER.flatMap((state) => byState.get(state) ?? []),
       stalledSeconds: this.#stalledMs(groups, moves) / 1000,
     }
+  }
+
+  /** Nobody reports learners while the group changes its voters or its leader, but what they have copied stays copied. */
+  #rememberedOf(id: LogId, stepId: number | undefined): readonly CatchUp[] {
+    const last = this.#reports.get(id)
+    return last !== undefined && last.stepId === stepId ? last.catchUps : []
   }
 
   async #sizesOf(groups: readonly MovingGroup[]): Promise<ReadonlyMap<LogId, number>> {
@@ -120,7 +138,12 @@ export class ReassignmentTracker {
     return bytes
   }
 
-  #progressOf(group: MovingGroup, size: number, catchUps: readonly CatchUp[]): MoveProgress {
+  #progressOf(
+    group: MovingGroup,
+    size: number,
+    catchUps: readonly CatchUp[],
+    isReported: boolean,
+  ): MoveProgress {
     const { topic, partition, membership, reassignment } = group
     const { original, target, step, startedMs } = reassignment
     const adding = nodeIdsOf(without(target, membership.voters))
@@ -132,7 +155,7 @@ export class ReassignmentTracker {
     const bytesCopied = (copies - adding.length) * replicaBytes + copying
     const rate = this.#rateOf(group.id, bytesCopied, learners)
     const obstacle = this.#obstacleOf(nodeIdsOf(membership.voters), adding)
-    const isCopying = learners.some(({ bytesDone }) => bytesDone < replicaBytes)
+    const isCopying = isReported && learners.some(({ bytesDone }) => bytesDone < replicaBytes)
     const running = step === undefined ? 'queued' : isCopying ? 'copying' : 'switching'
     return {
       ...{ topic, partition, bytes, bytesCopied, obstacle, startedMs },

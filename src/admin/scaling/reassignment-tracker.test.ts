@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asOffset, type NodeId } from '../../base/brand.ts'
+import { LONG_MAX } from '../../base/config/definition.ts'
+import { METADATA_LOG_ID } from '../../controller/metadata-image.ts'
+import type { CatchUp } from '../../replication/catch-ups.ts'
+import { ReassignmentTracker, type ReassignmentTrackerOptions } from './reassignment-tracker.ts'
+
+const votersOf = (...ids: number[]) => ids.map((nodeId) => ({ nodeId, directoryId: `d${nodeId}` }))
+
+test('a move keeps its progress while no leader reports it, until its step changes', async () => {
+  const [voters, target] = [votersOf(1, 2, 3), votersOf(1, 2, 4)]
+  const step = { voters: target, id: 1 }
+  const reassignment = { original: voters, target, step, superseded: [], startedMs: 0 }
+  const metadataGroup = { initial: voters, voters, startOffset: asOffset(0), reassignment }
+  const learner = { log: METADATA_LOG_ID, leader: 1 as NodeId, nodeId: 4 as NodeId }
+  let reported: CatchUp[] = [{ ...learner, bytesDone: 900, bytesTotal: 1000, bytesPerSecond: 50 }]
+  let nowMs = 0
+  const tracker = new ReassignmentTracker({
+    env: { clock: { monotonicMs: () => nowMs }, timers: {} },
+    metadata: {
+      image: { metadataGroup, reassignments: new Map() },
+      brokerConfigs: () => ({ 'chronik.reassignment.max.bytes.per.second': LONG_MAX }),
+    },
+    host: { describeCatchUps: () => Promise.resolve(reported) },
+    probe: {
+      isUp: () => true,
+      takesReplicas: () => true,
+      sizesOf: () => Promise.resolve(new Map([[METADATA_LOG_ID, 1000]])),
+    },
+  } as unknown as ReassignmentTrackerOptions)
+  const measure = async () => {
+    nowMs += 1000
+    const { moves, progress } = await tracker.measure()
+    return [moves[0]!.state, progress.bytesRemaining]
+  }
+
+  assert.deepEqual(await measure(), ['copying', 100])
+  reported = []
+  assert.deepEqual(await measure(), ['switching', 100])
+  assert.deepEqual(await measure(), ['switching', 100])
+  step.id = 2
+  assert.equal((await measure())[1], 1000)
+})
