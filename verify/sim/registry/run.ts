@@ -1,6 +1,7 @@
 // The registry simulation: clients change and read the schema registry through all nodes, and produce to a topic that validates ids.
 
 import { SCHEMAS_TOPIC } from '../../../src/controller/internal-topics.ts'
+import { tieredConfigs } from '../bucket.ts'
 import type { SeedOptions, SeedResult } from '../summary.ts'
 import type { Client } from '../workload/client.ts'
 import { LogCopy } from '../workload/logs.ts'
@@ -36,7 +37,7 @@ export function runRegistrySeed(options: SeedOptions): Promise<SeedResult> {
 }
 
 class RegistryWorkload implements Workload {
-  readonly topics = [VALIDATED_TOPIC]
+  readonly topics: Workload['topics']
   readonly #world: WorkloadWorld
   readonly #ledger: SchemaLedger
   readonly #shared: SharedSubject
@@ -45,6 +46,9 @@ class RegistryWorkload implements Workload {
   readonly #clients: Promise<void>[] = []
 
   constructor(world: WorkloadWorld, ledger: SchemaLedger) {
+    const chance = world.simulation.chance.split('workload')
+    const tiered = world.plan.tiering === undefined ? {} : tieredConfigs(chance)
+    this.topics = [{ ...VALIDATED_TOPIC, configs: { ...VALIDATED_TOPIC.configs, ...tiered } }]
     this.#world = world
     this.#ledger = ledger
     this.#shared = new SharedSubject(ledger, `${VALIDATED_TOPIC.name}-value`)
