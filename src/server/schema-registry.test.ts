@@ -226,6 +226,15 @@ test('a node without a replica answers, and lists come in pages', async () => {
   assert.deepEqual(await idsOf('latestOnly=true'), [4, 6])
 })
 
+test('an id that several contexts have is that of the context with the subject', async () => {
+  const { api } = await oneNode()
+  const [own, imported] = [avroRecord('Own'), avroRecord('Imported')]
+  assert.deepEqual([await api.register('a', own), await api.register(':.eu:b', imported)], [1, 1])
+  for (const [subject, { schema }] of Object.entries({ a: own, b: imported, c: own })) {
+    assert.equal((await api.ok(`GET /schemas/ids/1?subject=${subject}`))['schema'], schema)
+  }
+})
+
 test('ACLs apply per subject, changes are audited, and limits name their config', async () => {
   const lines: string[] = []
   const { cluster, api } = await oneNode({
@@ -251,7 +260,11 @@ test('ACLs apply per subject, changes are audited, and limits name their config'
   assert.deepEqual(await alice.ok('GET /subjects'), ['orders-value'])
   await alice.ok('PUT /config/orders-alias', { alias: 'secret' })
   const references = [{ name: 'Secret', subject: 'secret', version: 1 }]
+  const wrapper = avroRecord('Wrapper', { name: 'secret', type: 'Secret' })
+  const wrapping = await api.register('orders-wrapper', { ...wrapper, references })
+  await alice.ok(`GET /schemas/ids/${wrapping}`)
   for (const [line, body] of [
+    [`GET /schemas/ids/${wrapping}?format=resolved`],
     [`GET /schemas/ids/${secret}`],
     ['GET /subjects/missing/versions/1'],
     ['GET /subjects/orders-alias/versions/1'],
@@ -310,9 +323,15 @@ test('a topic that validates schema ids accepts only its own, in order', async (
   assert.equal(await cluster.settle(send('orders', [framed(1)])), 'INVALID_RECORD 0')
   await api.register('orders-shop.Order', avroRecord('shop.Order'))
   assert.equal(await cluster.settle(send('orders', [framed(1)])), 3)
+  const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0 }
+  assert.equal(await cluster.settle(send('orders', [framed(1)], { producer })), 4)
   await api.ok('DELETE /subjects/orders-shop.Order')
   await cluster.pass(31_000)
   assert.equal(await cluster.settle(send('orders', [framed(1)])), 'INVALID_RECORD 0')
+  const retry = await cluster.settle(send('orders', [framed(1)], { producer }))
+  assert.equal(retry, 4, 'the retry of a stored batch gets its offset')
+  const next = { producer: { ...producer, baseSequence: 1 } }
+  assert.equal(await cluster.settle(send('orders', [framed(1)], next)), 'INVALID_RECORD 0')
 })
 
 test('nothing is written below the feature level', async () => {

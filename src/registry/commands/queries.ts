@@ -8,8 +8,8 @@ import {
   contextOfSubject,
   DEFAULT_CONTEXT,
   GLOBAL_SCOPE,
-  isQualified,
   joinSubject,
+  settlesContext,
 } from '../subjects.ts'
 import { schemaIdProblem } from '../validation/subject-names.ts'
 import {
@@ -183,18 +183,18 @@ const sliced = <Item>(items: readonly Item[], { offset, limit }: Slice): readonl
 const usages = <Item>(items: readonly Item[], { offset, limit }: Slice): readonly Item[] =>
   sliced(items, { offset, limit: Math.min(limit, USAGES_MAX) })
 
-/** A deserializer names its subject without a context, so an id that the default context lacks is looked for under that name elsewhere. */
+/** A deserializer names its subject without a context, and contexts have overlapping ids, so the context that has the id under that name wins. */
 function versionsWithId(
   table: RegistryTable,
   { id, scope }: { readonly id: number; readonly scope: string },
 ): readonly SubjectVersion[] {
   const versions = table.withId(contextOfSubject(scope), id)
-  if (versions.length > 0) return versions
-  for (const context of scope === GLOBAL_SCOPE || isQualified(scope) ? [] : table.contexts) {
+  for (const context of settlesContext(versions, scope) ? [] : table.contexts) {
     const elsewhere = table.withId(context, id)
     if (elsewhere.some(({ subject }) => subject === joinSubject(context, scope))) return elsewhere
   }
-  throw schemaNotFound(id)
+  if (versions.length === 0) throw schemaNotFound(id)
+  return versions
 }
 
 function versionsWithGuid(table: RegistryTable, guid: string): readonly SubjectVersion[] {

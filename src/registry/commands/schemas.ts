@@ -35,6 +35,7 @@ export function schemaSourceOf(
   table: RegistryTable,
   subject: string,
   content: SchemaContent,
+  onSubject?: (referenced: string) => void,
 ): SchemaSource {
   const references: ReferencedSchema[] = []
   const names = new Set<string>()
@@ -48,6 +49,7 @@ export function schemaSourceOf(
       }
       const target = table.version(referencedSubject(referrer, reference), reference.version)
       if (target === undefined) throw missingReference(reference)
+      onSubject?.(target.subject)
       if (target.schemaType !== content.schemaType) {
         throw invalid(`the reference ${reference.name} is of type ${target.schemaType}`)
       }
@@ -217,7 +219,7 @@ const VERSIONS_PER_CHECK = 50
 
 /** Applies the `format` parameter. Throws RegistryError. */
 export async function inFormat<Version extends SubjectVersion>(
-  { table, formats }: RegistryQueryContext,
+  { table, access, formats }: RegistryQueryContext,
   version: Version,
   format: string | undefined,
 ): Promise<Version> {
@@ -225,6 +227,9 @@ export async function inFormat<Version extends SubjectVersion>(
     (format === 'serialized' && version.schemaType === 'PROTOBUF') ||
     (format === 'resolved' && version.schemaType === 'AVRO')
   if (!applies) return version
-  const source = schemaSourceOf(table, version.subject, version)
+  const source = schemaSourceOf(table, version.subject, version, (referenced) => {
+    // This format shows the text of every direct and indirect reference.
+    if (format === 'resolved') access.require(AclOperation.read, referenced)
+  })
   return { ...version, schema: valueOf(await formats.render(source, format)) }
 }
