@@ -55,6 +55,7 @@ test('subjects, versions, compatibility and deletion', async () => {
   assert.equal(await api.error('POST /subjects/a/versions', breaking), 409)
   const verdict = await api.ok('POST /compatibility/subjects/a/versions/1?verbose=True', breaking)
   assert.match(JSON.stringify(verdict), /"is_compatible":false.*required/)
+  assert.equal(await api.error('POST /compatibility/subjects/none/versions/1', v1), 40402)
   assert.equal(await api.error('GET /config/a'), 40408)
   assert.equal(await api.error('PUT /config/a', { compatibility: 'SOME' }), 42203)
   assert.throws(() => parseConfigBody('{"compatibility":"SOME"}'), /Invalid compatibility level/)

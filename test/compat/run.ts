@@ -36,6 +36,7 @@ import { prometheusSuite } from './suites/prometheus.ts'
 import { quotasSuite } from './suites/quotas.ts'
 import { quickstartSuite } from './suites/quickstart.ts'
 import { reassignmentsSuite } from './suites/reassignments.ts'
+import { registrySuite } from './suites/registry.ts'
 import { responsesSuite } from './suites/responses.ts'
 import { shareConsumersSuite } from './suites/share-consumers.ts'
 import { shareToolsSuite } from './suites/share-tools.ts'
@@ -69,6 +70,7 @@ const suites: readonly Suite[] = [
   loginsSuite,
   mirrorSuite,
   ecosystemSuite,
+  registrySuite,
   objectsSuite,
   tieringSuite,
   ...storeSuites,

@@ -1,7 +1,7 @@
 // The commands that only read. Each throws RegistryError.
 
 import { AclOperation } from '../../security/rights.ts'
-import { RegistryError, schemaNotFound } from '../errors.ts'
+import { RegistryError, schemaNotFound, versionNotFound } from '../errors.ts'
 import type { SubjectVersion } from '../model.ts'
 import type { RegistryTable } from '../state/table.ts'
 import {
@@ -117,8 +117,10 @@ const QUERIES: Queries = {
   check: async (context, command) => {
     const { table } = context
     const { subject, version } = command
-    // A subject's first schema is compatible with the "latest" version.
-    const isFirst = version === LATEST_VERSION && !table.versions(subject).some(isLiveVersion)
+    // A subject's first schema is compatible with the "latest" version. A missing subject is no error here, a missing version is.
+    const isFirst = !table.versions(subject).some(isLiveVersion)
+    if (isFirst && version !== undefined && version !== LATEST_VERSION)
+      throw versionNotFound(version)
     const versions =
       version === undefined || isFirst
         ? undefined
@@ -183,7 +185,7 @@ const sliced = <Item>(items: readonly Item[], { offset, limit }: Slice): readonl
 const usages = <Item>(items: readonly Item[], { offset, limit }: Slice): readonly Item[] =>
   sliced(items, { offset, limit: Math.min(limit, USAGES_MAX) })
 
-/** A deserializer names its subject without a context, and contexts have overlapping ids, so the context that has the id under that name wins. */
+/** A deserializer names its subject without a context, and ids overlap, so the context that has the id under that name wins. */
 function versionsWithId(
   table: RegistryTable,
   { id, scope }: { readonly id: number; readonly scope: string },

@@ -1,0 +1,77 @@
+// Installs the foreign programs of the registry suite into the cache, in pinned versions.
+
+import { createHash } from 'node:crypto'
+import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import path from 'node:path'
+import { runOk } from '../../../src/chaos/processes/process.ts'
+import { buildGoProgram, builtFrom, cacheDirectory, orInstall, works } from '../install.ts'
+
+const PYTHON_PACKAGES = [
+  'confluent-kafka[avro,json,protobuf,schemaregistry]==2.15.0',
+  'grpcio-tools==1.86.0',
+  'pytest==9.2.0',
+  'pytest-asyncio==1.5.0',
+  'async-timeout==5.0.1',
+  'trivup==0.12.2',
+]
+const NODE_PACKAGE = '@confluentinc/schemaregistry@1.10.1'
+const TESTS_REPOSITORY = 'https://github.com/confluentinc/confluent-kafka-python'
+/** Version 2.15.0. The packages on PyPI leave the tests out. */
+const TESTS_COMMIT = '8b1c7a613434eee3d0e1287d624d7af04932f410'
+const patient = { timeoutMs: 600_000 }
+
+/** A directory in the cache that is named after `pins`, and filled unless an earlier run completed it. */
+async function cached(pins: string, fill: (directory: string) => Promise<void>): Promise<string> {
+  const hash = createHash('sha256').update(pins).digest('hex').slice(0, 12)
+  const directory = path.join(cacheDirectory, `registry-${hash}`)
+  const marker = path.join(directory, 'installed')
+  if (existsSync(marker)) return directory
+  rmSync(directory, { recursive: true, force: true })
+  mkdirSync(directory, { recursive: true })
+  await fill(directory)
+  writeFileSync(marker, pins)
+  return directory
+}
+
+function required(whyMissing: string | undefined): void {
+  if (whyMissing !== undefined) throw new Error(whyMissing)
+}
+
+/** Returns the interpreter. */
+export async function installPython(): Promise<string> {
+  const environment = await cached(PYTHON_PACKAGES.join(' '), async (directory) => {
+    const hasVenv = () => works('python3', ['-c', 'import ensurepip, venv'])
+    required(await orInstall(hasVenv, ['python3-venv']))
+    await runOk('python3', ['-m', 'venv', directory], patient)
+    await runOk(path.join(directory, 'bin/pip'), ['install', '-q', ...PYTHON_PACKAGES], patient)
+  })
+  return path.join(environment, 'bin/python3')
+}
+
+/** Returns the value for NODE_PATH. */
+export async function installJavaScript(): Promise<string> {
+  const prefix = await cached(NODE_PACKAGE, async (directory) => {
+    const options = ['--prefix', directory, '--ignore-scripts', '--no-audit', '--no-fund']
+    await runOk('npm', ['install', ...options, NODE_PACKAGE], patient)
+  })
+  return path.join(prefix, 'node_modules')
+}
+
+/** Returns the program. */
+export async function installGo(): Promise<string> {
+  const sources = path.join(import.meta.dirname, 'go')
+  const files = readdirSync(sources).map((name) => path.join(sources, name))
+  const program = builtFrom('registry-go', files.sort())
+  required(await buildGoProgram(sources, program))
+  return program
+}
+
+/** Returns a checkout. CONFLUENT_KAFKA_PYTHON_GIT names another clone to take it from. */
+export function installConfluentTests(): Promise<string> {
+  return cached(TESTS_COMMIT, async (cwd) => {
+    const repository = process.env['CONFLUENT_KAFKA_PYTHON_GIT'] ?? TESTS_REPOSITORY
+    await runOk('git', ['init', '-q'], { cwd })
+    await runOk('git', ['fetch', '-q', '--depth=1', repository, TESTS_COMMIT], { cwd, ...patient })
+    await runOk('git', ['checkout', '-q', TESTS_COMMIT, '--', 'tests', 'pyproject.toml'], { cwd })
+  })
+}

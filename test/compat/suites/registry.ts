@@ -1,0 +1,44 @@
+// The schema registry with programs that were written for Confluent's.
+
+import path from 'node:path'
+import { runOk } from '../../../src/chaos/processes/process.ts'
+import { check } from '../clients/host.ts'
+import { installConfluentTests, installPython } from '../registry/environment.ts'
+import { serializerTests } from '../registry/serializers.ts'
+import type { Context, Suite } from '../suite.ts'
+
+const CONFLUENT_TESTS = 100
+
+export const registrySuite: Suite = {
+  name: 'registry',
+  needs: [],
+  tests(context) {
+    if (context.server.kind !== 'chronik') return []
+    const url = `http://127.0.0.1:${context.server.port + 1}/schema-registry`
+    return [
+      ...serializerTests(context, url),
+      // Last, because they change the global compatibility level.
+      {
+        name: 'the integration tests of confluent-kafka-python',
+        timeoutMs: 900_000,
+        run: () => runConfluentTests(context, url),
+      },
+    ]
+  },
+}
+
+async function runConfluentTests(context: Context, url: string): Promise<void> {
+  const [python, cwd] = await Promise.all([installPython(), installConfluentTests()])
+  const env = {
+    BROKERS: context.server.bootstrap,
+    SR_URL: url,
+    PYTHONPATH: path.resolve(import.meta.dirname, '../registry'),
+  }
+  const pytest = ['-B', '-m', 'pytest', '-q', '--tb=short', '-p', 'existing_cluster']
+  // Two cases expect a bug of Confluent's 7.0.1, and would download that version.
+  const args = [...pytest, '-k', 'not cp_7_0_1', 'tests/integration/schema_registry']
+  const { stdout } = await runOk(python, args, { cwd, env, timeoutMs: 600_000 })
+  const summary = stdout.toString().trim().split('\n').at(-1)!
+  check(summary.startsWith(`${CONFLUENT_TESTS} passed`), summary)
+  console.log(`        ${summary}`)
+}
