@@ -5,6 +5,7 @@
 import { copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
+import { withLinesOnly } from './line-maps.mjs'
 
 /** Packages of which little is used: that goes into our own files, and the rest is never loaded. */
 const TAKEN_IN = ['zod']
@@ -43,7 +44,10 @@ export function bundle(outDir) {
       sourcesContent: false,
       logLevel: 'warning',
     })
-    for (const folder of ['cli', 'server', 'load', 'parts']) loadInOlderNodes(join(outDir, folder))
+    for (const folder of ['cli', 'server', 'load', 'parts']) {
+      loadInOlderNodes(join(outDir, folder))
+      shrinkSourceMaps(join(outDir, folder))
+    }
     removeUnusedTypes(outDir)
     // Those in other languages stay as they are.
     for (const name of readdirSync(CLIENTS).filter((file) => /\.(py|java)$/.test(file))) {
@@ -53,6 +57,13 @@ export function bundle(outDir) {
   } catch (error) {
     if (error.errors === undefined) throw error
     return false // its complaints are printed already, see `logLevel`
+  }
+}
+
+function shrinkSourceMaps(folder) {
+  for (const name of readdirSync(folder).filter((file) => file.endsWith('.js.map'))) {
+    const file = join(folder, name)
+    writeFileSync(file, JSON.stringify(withLinesOnly(JSON.parse(readFileSync(file, 'utf8')))))
   }
 }
 

@@ -217,7 +217,9 @@ describe('the package', () => {
     const trace = (...flags: string[]): string =>
       run(app, process.execPath, ...flags, '--input-type=module', '--eval', embed)
     assert.match(trace(), /at checkOptions \(.*dist\/.*\.js:\d+/)
-    assert.match(trace('--enable-source-maps'), /src\/server\/options\.ts:\d+/)
+    const [, line] = /src\/server\/options\.ts:(\d+)/.exec(trace('--enable-source-maps')) ?? []
+    const lines = readFileSync(join(root, 'src/server/options.ts'), 'utf8').split('\n')
+    assert.match(lines[Number(line) - 1] ?? '', /new OptionsError/)
   })
 
   test('the installed command runs with the Node beside it, whatever others there are', (context) => {
