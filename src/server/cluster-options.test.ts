@@ -2,6 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Simulation } from '../env/sim/simulation.ts'
+import { identify } from './members/node-identity.ts'
 import {
   type ClusterOptions,
   clusterProblem,
@@ -110,4 +112,14 @@ test('one address is for one purpose', () => {
 
 test('the list as it is written', () => {
   assert.equal(peersText([peer(1), peer(2, '::1', 5)]), '1@127.0.0.1:9192,2@[::1]:5')
+})
+
+test('a list of one peer opens the Raft port only with a secret', async () => {
+  const simulation = new Simulation(1)
+  const env = simulation.host('node').boot()
+  const raft = { host: '127.0.0.1', port: 9192 }
+  const cluster = { raft, peers: [{ nodeId: 1, ...raft }] }
+  const opensPort = async (more: object): Promise<boolean> =>
+    (await simulation.settle(identify({ cluster: { ...cluster, ...more } }, env, '/data'))).options.cluster !== undefined
+  assert.deepEqual([await opensPort({}), await opensPort({ secret: 'x'.repeat(16) })], [false, true])
 })

@@ -52,11 +52,19 @@ export async function identify(
       { event: 'node' },
     )
   }
+  if (cluster !== undefined && !hasGrown && isStandalone(cluster)) {
+    const { cluster: _unused, ...options } = asked
+    return { nodeId, isJoining: false, options: { ...options, nodeId }, file }
+  }
   const raft = cluster && {
     cluster: { ...cluster, advertisedRaft: raftAddressOf(asked.nodeId, cluster) },
   }
   return { nodeId, isJoining: known === undefined, options: { ...asked, nodeId, ...raft }, file }
 }
+
+/** One peer and no secret: a Raft port would let any local process join and bypass ACLs. */
+const isStandalone = ({ peers, join, secret }: ClusterOptions): boolean =>
+  peers?.length === 1 && join === undefined && secret === undefined
 
 /** No other founder could tell this node that its cluster exists. */
 const isSoleFounder = ({ peers = [] }: ClusterOptions): boolean => peers.length <= 1
