@@ -124,7 +124,8 @@ function declareTotals(metrics: Metrics, { partitions, cluster }: Parts): void {
     'chronik_partitions_under_replicated',
     'Partitions led by this node that have a replica outside the ISR',
     (partition) =>
-      partition.isLeader && cluster.inSyncCount(partition) < partition.log.voters.length,
+      partition.isLeader &&
+      cluster.inSyncAmong(partition, partition.log.voters).length < partition.log.voters.length,
   )
   count(
     'chronik_partitions_under_min_isr',

@@ -25,7 +25,7 @@ test('commands, options, choices and names', async () => {
     ['group reset-offsets g --topic ', 'topic-1 topic-2'],
     ['topic list --profile ', 'profile-1 profile-2'],
     ['produce x --acks ', '0 1 all'],
-    ['produce x --key-', '--key-column --key-separator'],
+    ['produce x --key-s', '--key-schema --key-schema-version --key-separator'],
     ['start --config ', ''],
     ['nonsense ', ''],
   ] as const) {

@@ -120,6 +120,10 @@ test('a list of one peer opens the Raft port only with a secret', async () => {
   const raft = { host: '127.0.0.1', port: 9192 }
   const cluster = { raft, peers: [{ nodeId: 1, ...raft }] }
   const opensPort = async (more: object): Promise<boolean> =>
-    (await simulation.settle(identify({ cluster: { ...cluster, ...more } }, env, '/data'))).options.cluster !== undefined
-  assert.deepEqual([await opensPort({}), await opensPort({ secret: 'x'.repeat(16) })], [false, true])
+    (await simulation.settle(identify({ cluster: { ...cluster, ...more } }, env, '/data'))).options
+      .cluster !== undefined
+  assert.deepEqual(
+    [await opensPort({}), await opensPort({ secret: 'x'.repeat(16) })],
+    [false, true],
+  )
 })
