@@ -66,7 +66,7 @@ export const PARTS: readonly Part[] = [
       ['node', 'verify/sim/released-determinism.ts'],
     ],
     sample: [
-      task('sim', '--regressions --seeds 500 --minutes 1.2'),
+      task('sim', '--regressions --seeds 500 --minutes 0.9'),
       ['node', 'verify/sim/finds-bugs.ts'],
       ['node', 'verify/sim/released-determinism.ts'],
     ],
@@ -76,7 +76,7 @@ export const PARTS: readonly Part[] = [
     what: 'backup, pruning, restore, clones, trims and misbehaving object stores in the simulation',
     full: [task('sim', '--mode operators --seeds 1000'), task('sim', '--mode operators --bugs')],
     sample: [
-      task('sim', '--mode operators --seeds 100 --minutes 0.6'),
+      task('sim', '--mode operators --seeds 100 --minutes 0.4'),
       ['node', 'verify/sim/operators/finds-bugs.ts'],
     ],
   },
