@@ -142,7 +142,10 @@ export class CatchUpThrottle {
     if (sides.follower) {
       const hasLapsed = this.#options.env.clock.monotonicMs() > receiver.creditUntilMs
       if (hasLapsed) receiver.creditBytes = Math.min(0, receiver.creditBytes)
-      if (receiver.creditBytes <= 0) return void this.#askForCredit(receiver)
+      if (receiver.creditBytes <= 0) {
+        this.#askForCredit(receiver)
+        return undefined
+      }
       maxBytes = Math.min(maxBytes, receiver.creditBytes)
     }
     const limiters = this.#limitersOf(sides)

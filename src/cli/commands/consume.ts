@@ -143,7 +143,11 @@ export function command(world: () => DataWorld = realDataWorld): Command {
       if (given.decode !== true) return run(here, plan, given)
       const { ConsumeDecoding } = await import('../consume/decoding.ts')
       const decoding = await ConsumeDecoding.open(here, given)
-      await run(here, { ...plan, decoding }, given).finally(() => decoding.close())
+      try {
+        await run(here, { ...plan, decoding }, given)
+      } finally {
+        await decoding.close()
+      }
       decoding.failIfIncomplete()
     })
 }

@@ -43,8 +43,11 @@ test('schemas are registered, checked, shown and deleted', async () => {
   assert.equal((await schema(0, 'register cart - --reference Order=a/b', cart)).code, 0)
   assert.equal((await schema(0, 'show --id 2')).out, `${second}\n`)
 
-  assert.equal((await schema(0, 'delete a/b --at 1')).code, 2)
-  assert.match((await schema(0, 'delete a/b --at 1 --yes')).said, /1 version soft-deleted/)
+  assert.equal((await schema(0, 'delete a/b --schema-version 1')).code, 2)
+  assert.match(
+    (await schema(0, 'delete a/b --schema-version 1 --yes')).said,
+    /1 version soft-deleted/,
+  )
   assert.equal((await schema(0, 'delete a/b --yes --permanent')).code, 1, 'cart references it')
   await schema(0, 'register gone -', record('Gone'))
   assert.match((await schema(0, 'delete gone --yes --permanent')).said, /permanently deleted/)

@@ -32,7 +32,7 @@ const EXAMPLES = `
 Examples:
   chronik schema register orders-value order.avsc
   chronik schema check orders-value order.avsc       # exits with 1 if it is incompatible
-  chronik schema show orders-value --at 1
+  chronik schema show orders-value --schema-version 1
   chronik schema import --from http://schemas:8081`
 
 export function command(world: () => SchemaWorld = realAdminWorld): Command {
@@ -109,28 +109,41 @@ function show(getWorld: () => SchemaWorld): Command {
   return new Command('show')
     .description('Prints a schema, by subject or by id.')
     .argument('[subject]', 'the subject')
-    .option('--at <version>', 'the version, also a soft-deleted one (default: the latest)')
+    .option(
+      '--schema-version <version>',
+      'the version, also a soft-deleted one (default: the latest)',
+    )
     .option('--id <id>', 'the schema with this id, instead of a subject')
-    .action(async (subject: string | undefined, given: Given & { at?: string; id?: string }) => {
-      if ((subject === undefined) === (given.id === undefined))
-        throw usage('give either a subject or --id')
-      if (given.id !== undefined && given.at !== undefined) throw usage('--at needs a subject')
-      const world = getWorld()
-      const registry = await RegistryClient.open(world, given)
-      let found: SchemaJson
-      if (subject === undefined) {
-        found = await registry.get(`/schemas/ids/${wholeNumber(given.id!, '--id', 1)}`)
-      } else if (given.at === undefined) {
-        found = await registry.version(subject, 'latest')
-      } else {
-        found = await registry.version(subject, wholeNumber(given.at, '--at', 1), '?deleted=true')
-      }
-      if (given.json === true) return printJson(world, found)
-      for (const { name, subject: other, version } of found.references ?? []) {
-        world.say(`references ${name}: ${other} version ${version}`)
-      }
-      await world.output.write(`${found.schema.trimEnd()}\n`)
-    })
+    .action(
+      async (
+        subject: string | undefined,
+        given: Given & { schemaVersion?: string; id?: string },
+      ) => {
+        if ((subject === undefined) === (given.id === undefined))
+          throw usage('give either a subject or --id')
+        if (given.id !== undefined && given.schemaVersion !== undefined)
+          throw usage('--schema-version needs a subject')
+        const world = getWorld()
+        const registry = await RegistryClient.open(world, given)
+        let found: SchemaJson
+        if (subject === undefined) {
+          found = await registry.get(`/schemas/ids/${wholeNumber(given.id!, '--id', 1)}`)
+        } else if (given.schemaVersion === undefined) {
+          found = await registry.version(subject, 'latest')
+        } else {
+          found = await registry.version(
+            subject,
+            wholeNumber(given.schemaVersion, '--schema-version', 1),
+            '?deleted=true',
+          )
+        }
+        if (given.json === true) return printJson(world, found)
+        for (const { name, subject: other, version } of found.references ?? []) {
+          world.say(`references ${name}: ${other} version ${version}`)
+        }
+        await world.output.write(`${found.schema.trimEnd()}\n`)
+      },
+    )
 }
 
 function register(getWorld: () => SchemaWorld): Command {
@@ -173,7 +186,7 @@ function check(getWorld: () => SchemaWorld): Command {
 }
 
 interface DeleteGiven extends Given {
-  readonly at?: string
+  readonly schemaVersion?: string
   readonly permanent?: boolean
   readonly yes?: boolean
 }
@@ -182,12 +195,15 @@ function remove(getWorld: () => SchemaWorld): Command {
   return new Command('delete')
     .description('Soft-deletes a subject or one version. Records that use it stay readable.')
     .argument('<subject>', 'the subject')
-    .option('--at <version>', 'delete only this version')
+    .option('--schema-version <version>', 'delete only this version')
     .option('--permanent', 'delete it permanently; records that use it can no longer be decoded')
     .option('--yes', 'do not ask for confirmation')
     .action(async (subject: string, given: DeleteGiven, running: Command) => {
       const world = getWorld()
-      const version = given.at === undefined ? undefined : wholeNumber(given.at, '--at', 1)
+      const version =
+        given.schemaVersion === undefined
+          ? undefined
+          : wholeNumber(given.schemaVersion, '--schema-version', 1)
       const registry = await RegistryClient.open(world, given)
       const permanent = given.permanent === true
       if (given.yes !== true) {

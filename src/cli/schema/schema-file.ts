@@ -30,7 +30,7 @@ export function withSchemaFile(command: Command): Command {
     .option(
       '--reference <name=subject[:version]>',
       'a type, import or $ref that another subject defines, by default in its latest version; repeatable',
-      (one: string, earlier: readonly string[] = []) => [...earlier, one],
+      (one: string, earlier: readonly string[] | undefined) => [...(earlier ?? []), one],
     )
     .option('--normalize', 'normalize the schema first')
 }

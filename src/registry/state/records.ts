@@ -106,9 +106,10 @@ const NO_REFERENCES: readonly never[] = []
 
 /** Every version gets the same properties in the same order, which keeps the objects small. */
 function versionOf(fields: Fields): SubjectVersion {
-  const value = fields as Partial<SubjectVersion> as SubjectVersion
+  const given = fields as Partial<SubjectVersion>
+  const value = given as SubjectVersion
   const { subject, version, id, guid, fingerprint, metadata, ruleSet, schema, ts } = value
-  const { schemaType = 'AVRO', references = NO_REFERENCES, deleted = false } = value
+  const { schemaType = 'AVRO', references = NO_REFERENCES, deleted = false } = given
   // prettier-ignore
   return { subject, version, id, guid, fingerprint, schemaType, references, metadata, ruleSet, schema, ts, deleted }
 }
