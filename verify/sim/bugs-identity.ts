@@ -75,7 +75,8 @@ export const IDENTITY_BUGS: readonly Bug[] = [
         }
         const mine = status.formed?.voters.find(([nodeId]) => nodeId === node?.nodeId)
         const named = mine === undefined || mine[1] === node?.store.directoryId
-        original(from, named ? body : encoder.encode(JSON.stringify({ ...status, formed: null })))
+        const empty = { ...status, formed: null, members: undefined }
+        original(from, named ? body : encoder.encode(JSON.stringify(empty)))
       })
       return () => {
         known()
