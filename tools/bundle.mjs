@@ -75,7 +75,7 @@ function removeUnusedTypes(outDir) {
     if (used.has(file)) continue
     used.add(file)
     for (const [, specifier] of readFileSync(file, 'utf8').matchAll(
-      /(?:from |import\()'(\.[^']+)'/g,
+      /(?:from |import\()['"](\.[^'"]+)['"]/g,
     )) {
       left.push(join(dirname(file), specifier.replace(/\.[jt]s$/, '.d.ts')))
     }
