@@ -15,7 +15,8 @@ export const SCHEMA_LIMITS = {
   stepsMax: 2_000_000,
   /** Time for one parse or check, excluding its time in the queue. */
   timeoutMs: 10_000,
-  heapMegabytesMax: 256,
+  /** Including garbage that is not collected yet. */
+  heapMegabytesMax: 512,
   /** Requests that wait for the worker thread, and the characters of their schemas. */
   queueLengthMax: 1000,
   queueCharactersMax: 64 * 1024 * 1024,

@@ -23,7 +23,7 @@ function setUp() {
     },
     {
       program: () => import('./testing/trial-worker.ts'),
-      heapMegabytesMax: 32,
+      heapMegabytesMax: 128,
       timeoutMs: TIMEOUT_MS,
       idleMs: IDLE_MS,
       lengthMax: 3,

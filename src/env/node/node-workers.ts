@@ -20,6 +20,13 @@ parentPort.on('message', (request) => {
     .catch((error) => setImmediate(() => { throw error }))
 })`
 
+/**
+ * A thread that reaches V8's heap limit can abort the whole process, so that limit cannot be the one that clients run into. The main
+ * thread watches the heap instead, and V8's limit lies far above.
+ */
+const HEAP_CHECK_MS = 20
+const V8_MARGIN_MEGABYTES = 2048
+
 export class NodeWorkers implements Workers {
   start<Request, Response>(
     program: WorkerProgram<Request, Response>,
@@ -32,21 +39,24 @@ export class NodeWorkers implements Workers {
       // The flags of an embedding program (--input-type, --import) are not meant for this thread.
       execArgv: [],
       resourceLimits: {
-        maxOldGenerationSizeMb: limits.heapMegabytesMax,
+        maxOldGenerationSizeMb: limits.heapMegabytesMax + V8_MARGIN_MEGABYTES,
         maxYoungGenerationSizeMb: 16,
       },
     })
-    return new NodeWorkerThread(worker)
+    return new NodeWorkerThread(worker, limits.heapMegabytesMax * 1024 * 1024)
   }
 }
 
 class NodeWorkerThread<Request, Response> implements WorkerThread<Request, Response> {
   readonly #worker: Worker
+  readonly #heapBytesMax: number
+  #heapCheck: NodeJS.Timeout | undefined
   #running: PromiseWithResolvers<WorkerOutcome<Response>> | undefined
   #ended = false
 
-  constructor(worker: Worker) {
+  constructor(worker: Worker, heapBytesMax: number) {
     this.#worker = worker
+    this.#heapBytesMax = heapBytesMax
     worker.on('message', (response: Response) => this.#take()?.resolve({ kind: 'done', response }))
     worker.on('messageerror', (error) => this.#take()?.reject(error))
     worker.on('error', (error: NodeJS.ErrnoException) => {
@@ -66,7 +76,22 @@ class NodeWorkerThread<Request, Response> implements WorkerThread<Request, Respo
     if (this.#ended) return { kind: 'stopped' }
     this.#worker.postMessage(request)
     this.#running = Promise.withResolvers()
+    this.#heapCheck = setInterval(() => void this.#checkHeap(), HEAP_CHECK_MS)
     return this.#running.promise
+  }
+
+  async #checkHeap(): Promise<void> {
+    const running = this.#running
+    try {
+      const heap = await this.#worker.getHeapStatistics()
+      if (this.#running !== running || heap.used_heap_size <= this.#heapBytesMax) return
+      this.#take()?.resolve({ kind: 'out-of-memory' })
+      await this.stop()
+    } catch (error) {
+      // The thread is still starting, or has ended and says why itself.
+      const isAbsent = (error as NodeJS.ErrnoException).code === 'ERR_WORKER_NOT_RUNNING'
+      if (!isAbsent) this.#take()?.reject(error)
+    }
   }
 
   async stop(): Promise<void> {
@@ -77,6 +102,7 @@ class NodeWorkerThread<Request, Response> implements WorkerThread<Request, Respo
   #take(): PromiseWithResolvers<WorkerOutcome<Response>> | undefined {
     const running = this.#running
     this.#running = undefined
+    clearInterval(this.#heapCheck)
     return running
   }
 }
