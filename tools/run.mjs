@@ -159,8 +159,8 @@ function testArguments(args) {
     .filter((path) => wanted.length === 0 || wanted.some((part) => path.includes(part)))
   if (files.length === 0) fail(`no test file matches ${wanted.join(' ')}`)
   const batches = writeBatches(files, join('.cache', 'batches'))
-  // One more than there are cores, because tests of real processes mostly wait.
-  const concurrency = Math.min(availableParallelism() + 1, 8)
+  // Two more than there are cores, because tests of real processes mostly wait.
+  const concurrency = Math.min(availableParallelism() + 2, 8)
   const settings = [`--test-concurrency=${concurrency}`, `--test-timeout=${HANGS_MS}`]
   return [...TEST_HEAP, '--test', ...settings, ...flags, ...batches]
 }
