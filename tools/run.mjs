@@ -17,7 +17,7 @@ import { dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { bundle } from './bundle.mjs'
 import { bundleConsole } from './bundle-console.mjs'
-import { writeBatches } from './test-batches.mjs'
+import { LONG_TESTS, writeBatches } from './test-batches.mjs'
 import { install } from './install.mjs'
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)))
@@ -151,16 +151,21 @@ const TEST_HEAP = [
 
 /** All tests that need npm alone. Arguments that name no file or folder go to the runner; the others select. */
 function testArguments(args) {
-  const flags = args.filter((arg) => arg.startsWith('-'))
+  const isLong = args.includes('--long')
+  const flags = args.filter((arg) => arg.startsWith('-') && arg !== '--long')
   const wanted = args.filter((arg) => !arg.startsWith('-'))
   const files = codeFolders
     .flatMap((directory) => filesUnder(directory, (name) => name.endsWith('.test.ts')))
     .filter((path) => !path.startsWith(join('test', 'compat')))
-    .filter((path) => wanted.length === 0 || wanted.some((part) => path.includes(part)))
+    .filter((path) =>
+      wanted.length === 0
+        ? LONG_TESTS.includes(path) === isLong
+        : wanted.some((part) => path.includes(part)),
+    )
   if (files.length === 0) fail(`no test file matches ${wanted.join(' ')}`)
   const batches = writeBatches(files, join('.cache', 'batches'))
-  // Two more than there are cores, because tests of real processes mostly wait.
-  const concurrency = Math.min(availableParallelism() + 2, 8)
+  // One more than there are cores, because tests of real processes mostly wait.
+  const concurrency = Math.min(availableParallelism() + 1, 8)
   const settings = [`--test-concurrency=${concurrency}`, `--test-timeout=${HANGS_MS}`]
   return [...TEST_HEAP, '--test', ...settings, ...flags, ...batches]
 }

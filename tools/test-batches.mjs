@@ -11,6 +11,22 @@ const BATCH_FILES = 60
 /** These take longest for each file. They go first and in small batches, so that all cores are busy until the end. */
 const SLOW = /^(verify|test|src\/server|src\/cli\/commands)\//
 const SLOW_BATCH_FILES = 24
+const SLOW_BATCHES_MIN = 4
+
+/** These would take `npm test` over its four minutes. `npm test -- --long` runs them, and so does CI. */
+export const LONG_TESTS = [
+  'src/cli/commands/dev.test.ts',
+  'src/cli/commands/interrupted.test.ts',
+  'src/cli/commands/restore.test.ts',
+  'src/server/api-turns.test.ts',
+  'src/server/backup.test.ts',
+  'src/server/bucket-fence.test.ts',
+  'src/server/full-disks.test.ts',
+  'src/server/overload.test.ts',
+  'src/server/tiered-topics.test.ts',
+  'test/node/dev.test.ts',
+  'verify/sim/sim.test.ts',
+]
 
 /** These count what keeps their process alive, so they have one to themselves. */
 const ALONE = ['src/env/node/node-shared-key.test.ts']
@@ -21,7 +37,10 @@ export function writeBatches(files, directory) {
   const quick = files.filter((file) => !SLOW.test(file) && !ALONE.includes(file))
   const alone = files.filter((file) => ALONE.includes(file))
   const batches = [
-    ...chunks(slow, SLOW_BATCH_FILES).reverse(),
+    ...chunks(
+      slow,
+      Math.min(SLOW_BATCH_FILES, Math.ceil(slow.length / SLOW_BATCHES_MIN) || 1),
+    ).reverse(),
     ...chunks(quick, BATCH_FILES),
     ...chunks(alone, 1),
   ]

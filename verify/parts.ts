@@ -26,6 +26,12 @@ const GROWING: Command = ['node', '--test', 'verify/members/growing.ts']
 
 export const PARTS: readonly Part[] = [
   {
+    name: 'long-tests',
+    what: 'the longest tests of whole nodes and commands, which `npm test` leaves out',
+    full: [task('test', '--long')],
+    sample: [task('test', '--long')],
+  },
+  {
     name: 'released',
     what: 'the data directories, buckets and backups of released builds open whole',
     full: [OPEN_FIXTURES],
