@@ -232,7 +232,8 @@ export class LogModel {
     if (next?.kind !== 'batch' && next?.kind !== 'epoch') return false
     for (let i = count - 1; i >= 0; i--) {
       const change = this.#changes[i]
-      if (change?.turn !== next.turn) return false
+      // An install replaces the log and may wait for a later frame, so the entries after it did not cause the truncation.
+      if (change?.turn !== next.turn || change.kind === 'install') return false
       if (change.kind === 'truncate') return true
     }
     return false
