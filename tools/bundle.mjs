@@ -5,6 +5,7 @@
 import { copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
+import { withLinesOnly } from './line-maps.mjs'
 
 /** Packages of which little is used: that goes into our own files, and the rest is never loaded. */
 const TAKEN_IN = ['zod']
@@ -43,7 +44,10 @@ export function bundle(outDir) {
       sourcesContent: false,
       logLevel: 'warning',
     })
-    for (const folder of ['cli', 'server', 'load', 'parts']) loadInOlderNodes(join(outDir, folder))
+    for (const folder of ['cli', 'server', 'load', 'parts']) {
+      loadInOlderNodes(join(outDir, folder))
+      shrinkSourceMaps(join(outDir, folder))
+    }
     removeUnusedTypes(outDir)
     // Those in other languages stay as they are.
     for (const name of readdirSync(CLIENTS).filter((file) => /\.(py|java)$/.test(file))) {
@@ -56,6 +60,13 @@ export function bundle(outDir) {
   }
 }
 
+function shrinkSourceMaps(folder) {
+  for (const name of readdirSync(folder).filter((file) => file.endsWith('.js.map'))) {
+    const file = join(folder, name)
+    writeFileSync(file, JSON.stringify(withLinesOnly(JSON.parse(readFileSync(file, 'utf8')))))
+  }
+}
+
 /** The compiler writes the types of all modules; only those stay that the embedder's lead to. */
 function removeUnusedTypes(outDir) {
   const used = new Set()
@@ -64,7 +75,7 @@ function removeUnusedTypes(outDir) {
     if (used.has(file)) continue
     used.add(file)
     for (const [, specifier] of readFileSync(file, 'utf8').matchAll(
-      /(?:from |import\()'(\.[^']+)'/g,
+      /(?:from |import\()['"](\.[^'"]+)['"]/g,
     )) {
       left.push(join(dirname(file), specifier.replace(/\.[jt]s$/, '.d.ts')))
     }

@@ -21,7 +21,46 @@ const task = (name: string, args = ''): Command => [
 
 const chaos = (args: string): Command => ['bin/chronik', 'chaos', ...args.split(' ')]
 
+const OPEN_FIXTURES: Command = ['node', '--test', 'verify/released/open-fixtures.ts']
+const GROWING: Command = ['node', '--test', 'verify/members/growing.ts']
+
 export const PARTS: readonly Part[] = [
+  {
+    name: 'long-tests',
+    what: 'the longest tests of whole nodes and commands, which `npm test` leaves out',
+    full: [task('test', '--long')],
+    sample: [task('test', '--long')],
+  },
+  {
+    name: 'released',
+    what: 'the data directories, buckets and backups of released builds open whole',
+    full: [OPEN_FIXTURES],
+    sample: [OPEN_FIXTURES],
+  },
+  {
+    name: 'exhaustive',
+    what: 'every case of the tests that `npm test` only samples',
+    full: [
+      [
+        'env',
+        'EXHAUSTIVE_TESTS=1',
+        ...task('test', 'accepted-loss commands/scaling key-store protocol/fuzz'),
+      ],
+    ],
+    sample: [],
+  },
+  {
+    name: 'schemas',
+    what: "the schema formats against Apache Avro's checker and protoc; their parsers and decoders fuzzed",
+    full: [
+      ['node', 'test/compat/schemas/run.ts'],
+      ['node', 'verify/schemas/fuzz.ts'],
+    ],
+    sample: [
+      ['node', 'test/compat/schemas/run.ts', '--pairs', '2000'],
+      ['node', 'verify/schemas/fuzz.ts', '--seeds', '200'],
+    ],
+  },
   {
     name: 'simulation',
     what: 'whole clusters under simulated faults, also beside the released builds; the planted bugs',
@@ -33,7 +72,7 @@ export const PARTS: readonly Part[] = [
       ['node', 'verify/sim/released-determinism.ts'],
     ],
     sample: [
-      task('sim', '--regressions --seeds 500 --minutes 1.2'),
+      task('sim', '--regressions --seeds 500 --minutes 0.9'),
       ['node', 'verify/sim/finds-bugs.ts'],
       ['node', 'verify/sim/released-determinism.ts'],
     ],
@@ -43,7 +82,7 @@ export const PARTS: readonly Part[] = [
     what: 'backup, pruning, restore, clones, trims and misbehaving object stores in the simulation',
     full: [task('sim', '--mode operators --seeds 1000'), task('sim', '--mode operators --bugs')],
     sample: [
-      task('sim', '--mode operators --seeds 100 --minutes 0.6'),
+      task('sim', '--mode operators --seeds 100 --minutes 0.4'),
       ['node', 'verify/sim/operators/finds-bugs.ts'],
     ],
   },
@@ -63,6 +102,31 @@ export const PARTS: readonly Part[] = [
     sample: [task('sim', '--mode groups --seeds 100 --minutes 0.4')],
   },
   {
+    name: 'growing',
+    what: 'clusters grow and shrink: in simulated time, and as real processes on data of the last release',
+    full: [GROWING, ['node', '--test', 'verify/members/processes.ts']],
+    sample: [GROWING],
+  },
+  {
+    name: 'registry',
+    what: 'the schema registry and schema id validation under failovers and compaction in the simulation',
+    full: [
+      task('sim', '--mode registry --seeds 1000'),
+      ['node', 'verify/sim/registry/finds-bugs.ts'],
+    ],
+    sample: [task('sim', '--mode registry --seeds 100 --minutes 0.2')],
+  },
+  {
+    name: 'membership',
+    what: 'joins, removals, reassignments and the balancer under faults in the simulation; elections among 24 nodes',
+    full: [
+      task('sim', '--mode membership --seeds 1000'),
+      ['node', 'verify/sim/membership/finds-bugs.ts'],
+      ['node', 'verify/sim/membership/elections.ts'],
+    ],
+    sample: [task('sim', '--mode membership --seeds 100 --minutes 0.4')],
+  },
+  {
     name: 'storage',
     what: 'the storage engine under simulated kills and power cuts; random histories of tiered topics',
     full: [
@@ -73,7 +137,7 @@ export const PARTS: readonly Part[] = [
   },
   {
     name: 'model',
-    what: 'replication and transactions as TLA+ models, and their broken variants',
+    what: 'replication, voter changes and transactions as TLA+ models, and their broken variants',
     full: [task('model')],
     sample: [],
   },

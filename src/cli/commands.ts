@@ -28,6 +28,11 @@ export const commands: readonly CommandEntry[] = [
     summary: 'list, describe and abort transactions',
     load: () => import('./commands/transaction.ts'),
   },
+  {
+    name: 'schema',
+    summary: 'manage the schemas of the schema registry',
+    load: () => import('./commands/schema.ts'),
+  },
   { name: 'acl', summary: 'manage ACLs', load: () => import('./commands/acl.ts') },
   { name: 'user', summary: 'manage SASL users', load: () => import('./commands/user.ts') },
   {
@@ -47,7 +52,7 @@ export const commands: readonly CommandEntry[] = [
   },
   {
     name: 'cluster',
-    summary: 'show cluster status, drain nodes, finalize upgrades',
+    summary: 'show status, balance, drain and remove nodes, finalize upgrades',
     load: () => import('./commands/cluster.ts'),
   },
   {

@@ -8,7 +8,7 @@ import { voterOf } from '../base/directory-id.ts'
 import type { LevelRange } from '../base/format-level.ts'
 import { VERSION } from '../base/version.ts'
 import type { Env } from '../env/env.ts'
-import type { Connection } from '../env/network.ts'
+import type { Connection, NetAddress } from '../env/network.ts'
 import { ProtocolError } from '../protocol/errors.ts'
 import { Reader } from '../protocol/reader.ts'
 import type { Store } from '../storage/store.ts'
@@ -22,7 +22,13 @@ import { type BuildFacts, PeerLevels } from './peer-levels.ts'
 import type { Encryption } from './transport/encryption.ts'
 import { StopOrder } from './stop-order.ts'
 import type { FrameNotes } from './transport/frames.ts'
-import { type Lane, type NodeIdentity, type PeerAddress, Transport } from './transport/transport.ts'
+import {
+  type Lane,
+  type NodeIdentity,
+  type PeerAddress,
+  type PeerState,
+  Transport,
+} from './transport/transport.ts'
 
 export interface ClusterTiming {
   readonly heartbeatMs: number
@@ -82,23 +88,23 @@ export class ClusterNode {
   readonly nodeId: NodeId
   readonly bootId: string
   readonly store: ClusterNodeOptions['store']
-  /** The others. */
-  readonly peers: readonly NodeId[]
   readonly calls: Calls
   readonly stopOrder: StopOrder
   readonly #levels: PeerLevels
   readonly #upSinceMs = new Map<NodeId, number>()
+  #peers: readonly NodeId[]
   #fitness: Fitness | undefined
   #transport: Transport | undefined
   #liveness: Liveness | undefined
   #formation: Formation | undefined
   #onClient: ((from: NodeId, connection: Connection) => void) | undefined
+  #onMemberRequest: ((from: NodeIdentity, connection: Connection) => void) | undefined
 
   /** A node by itself is complete with this; one of several then joins the others. */
   constructor({ env, nodeId, store, peers, levels }: ClusterNodeOptions) {
     this.nodeId = nodeId
     this.store = store
-    this.peers = peers
+    this.#peers = peers
     this.bootId = Buffer.from(env.random.bytes(16)).toString('base64url')
     this.calls = new Calls({
       timers: env.timers,
@@ -107,7 +113,7 @@ export class ClusterNode {
     const own = { levels, version: VERSION, knownForMs: () => store.levelAge.ms }
     this.#levels = new PeerLevels({ ...env, calls: this.calls, own })
     this.stopOrder = new StopOrder({
-      ...{ nodeId, peers, calls: this.calls },
+      ...{ nodeId, peers: () => this.#peers, calls: this.calls },
       isUp: (peer) => this.isUp(peer),
       bootIdOf: (peer) => this.bootIdOf(peer),
       lastCallOf: (peer) => this.#levels.of(peer)?.lastCall,
@@ -135,6 +141,7 @@ export class ClusterNode {
           this.#levels.peerUp(peer.nodeId)
           this.stopOrder.peerUp(peer.nodeId)
           liveness.transportUp(peer)
+          this.#formation?.announceMembers([peer.nodeId])
         },
         onPeerDown: (peer) => {
           this.#formation?.peerDown(peer.nodeId)
@@ -143,6 +150,10 @@ export class ClusterNode {
           liveness.transportDown(peer.nodeId)
         },
         onDrain: (peer) => handlers.onDrain(peer),
+        onMemberRequest: (from, connection) => {
+          if (this.#onMemberRequest === undefined) return connection.destroy()
+          this.#onMemberRequest(from, connection)
+        },
         onClient: (from, connection) => {
           if (this.#onClient === undefined || !this.#counts(from)) return connection.destroy()
           this.#onClient(from.nodeId, connection)
@@ -197,6 +208,22 @@ export class ClusterNode {
   }
 
   // ── The other nodes ─────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** The other nodes. The list is replaced when a node joins or is removed, so do not keep it. */
+  get peers(): readonly NodeId[] {
+    return this.#peers
+  }
+
+  /** A node that is no longer listed goes down, and frames to it are refused from then on. */
+  setPeers(peers: readonly PeerAddress[]): void {
+    this.#peers = peers.map(({ nodeId }) => nodeId)
+    this.#liveness?.setPeers(this.#peers)
+    this.#transport?.setPeers(peers)
+  }
+
+  peerStates(): readonly PeerState[] {
+    return this.#transport?.peers() ?? []
+  }
 
   /** Who lives, and what the nodes claim to lead; undefined on a node by itself, and before it has joined the others. */
   get liveness(): Liveness | undefined {
@@ -256,6 +283,17 @@ export class ClusterNode {
   connectClient(to: NodeId, timeoutMs: number): Promise<Connection> {
     assert(this.#transport !== undefined, 'a node by itself has no other to connect to')
     return this.#transport.connectClient(to, timeoutMs)
+  }
+
+  /** Sets the handler of membership connections; until then they are closed at once. */
+  takeMemberRequests(handler: (from: NodeIdentity, connection: Connection) => void): void {
+    this.#onMemberRequest = handler
+  }
+
+  /** A connection for one membership request. Fails with NetError. */
+  connectMember(address: NetAddress, timeoutMs: number): Promise<Connection> {
+    assert(this.#transport !== undefined, 'a standalone node has no Raft listener')
+    return this.#transport.connectMember(address, timeoutMs)
   }
 
   #hasRoomForCall(to: NodeId): boolean {

@@ -37,6 +37,16 @@ export const CallMethod = {
   SHARE_PARTITION: 17,
   /** To the leader of partitions: the markers and aborted records ahead of groups, for the lag metrics. From `Level.TRANSACTIONS`. */
   SKIPPED_OFFSETS: 18,
+  /** To the leader of the schema registry's partition: a command (`registry/rpc.ts`). From `Level.SCHEMA_REGISTRY`. */
+  SCHEMA_REGISTRY: 19,
+  /** The progress of the learners of the groups that a node leads (`replication/catch-ups.ts`). From `Level.MEMBERSHIP`. */
+  CATCH_UPS: 20,
+  /** To a throttled follower's node: how many bytes may be sent (`replication/catch-up-throttle.ts`). From `Level.MEMBERSHIP`. */
+  CATCH_UP_CREDIT: 21,
+  /** To a learner's node: verify this range in tiered storage (`replication/remote-starts.ts`). From `Level.MEMBERSHIP`. */
+  VERIFY_REMOTE: 22,
+  /** Free disk space, and the sizes of replicas (`admin/scaling/cluster-probe.ts`). */
+  DISK_USAGE: 23,
 } as const
 
 /** What a build says that it answers: all methods up to here. */

@@ -28,6 +28,7 @@ export const COMMAND_LEVELS: Readonly<Record<CommandName, number>> = {
   alterConfigs: Level.FIRST,
   incrementalAlterConfigs: Level.FIRST,
   allocateProducerIds: Level.FIRST,
+  changeMember: Level.MEMBERSHIP,
   registerBroker: Level.FIRST,
   setDraining: Level.FIRST,
   catchUp: Level.FIRST,
@@ -39,6 +40,8 @@ export const COMMAND_LEVELS: Readonly<Record<CommandName, number>> = {
   changeToken: Level.DELEGATION_TOKENS,
   dropExpiredTokens: Level.DELEGATION_TOKENS,
   alterClientQuotas: Level.QUOTAS,
+  alterReassignments: Level.MEMBERSHIP,
+  reportConfigurations: Level.MEMBERSHIP,
   changeTiers: Level.TIERS,
   changeBucketLease: Level.BUCKET_LEASE,
 }

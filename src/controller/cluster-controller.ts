@@ -144,6 +144,10 @@ export class ClusterController implements MetadataView {
     return this.#run('allocateProducerIds', args)
   }
 
+  changeMember(...args: Args<'changeMember'>): Promise<Result<'changeMember'>> {
+    return this.#run('changeMember', args)
+  }
+
   registerBroker(...args: Args<'registerBroker'>): Promise<Result<'registerBroker'>> {
     return this.#run('registerBroker', args)
   }
@@ -170,6 +174,14 @@ export class ClusterController implements MetadataView {
 
   alterClientQuotas(...args: Args<'alterClientQuotas'>): Promise<Result<'alterClientQuotas'>> {
     return this.#run('alterClientQuotas', args)
+  }
+
+  alterReassignments(...args: Args<'alterReassignments'>): Promise<CommandResult[]> {
+    return this.#run('alterReassignments', args)
+  }
+
+  reportConfigurations(...args: Args<'reportConfigurations'>): Promise<CommandResult[]> {
+    return this.#run('reportConfigurations', args)
   }
 
   changeTiers(...args: Args<'changeTiers'>): Promise<Result<'changeTiers'>> {

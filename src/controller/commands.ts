@@ -10,7 +10,9 @@ import type { DelegationToken } from '../security/delegation-token.ts'
 import type { Principal } from '../security/principal.ts'
 import type { QuotaEntity } from '../security/client-quota.ts'
 import type { FeatureUpdate } from './levels.ts'
+import type { MemberChange, MemberResult } from './members/member-commands.ts'
 import type { BrokerImage } from './metadata-image.ts'
+import type { ReassignmentCommands } from './reassignment/commands.ts'
 
 export interface CommandResult {
   /** Kafka's code; 0 when the change is committed (or, with `validateOnly`, would be). */
@@ -189,7 +191,7 @@ export interface TokenResult extends CommandResult {
  * and the listeners of `onChange` were called. It never rejects; items that could not be decided or whose commit is
  * unknown carry NOT_CONTROLLER, KAFKA_STORAGE_ERROR or REQUEST_TIMED_OUT.
  */
-export interface ControllerCommands {
+export interface ControllerCommands extends ReassignmentCommands {
   createTopics(
     topics: readonly CreateTopic[],
     options?: { readonly validateOnly?: boolean },
@@ -214,6 +216,8 @@ export interface ControllerCommands {
   /** A rule that is there already is no error. */
   createAccessRules(rules: readonly AccessRule[]): Promise<CommandResult[]>
   deleteAccessRules(filters: readonly AccessRuleFilter[]): Promise<DeleteAccessRulesResult[]>
+  /** Admits a node, marks it as leaving, cancels that, or removes it. */
+  changeMember(change: MemberChange): Promise<MemberResult>
   registerBroker(registration: BrokerImage): Promise<CommandResult>
   /** Changes nothing: once it answers with 0, this node's image holds everything that was committed before the call. */
   catchUp(): Promise<CommandResult>

@@ -48,10 +48,14 @@ import {
   type TopicKey,
   type UserChange,
 } from './commands.ts'
-import type { DecisionContext } from './create-topics.ts'
 import { firstRecords, foundersLevel } from './forming.ts'
 import { type BuildOf, decideUpdateFeatures, type FeatureUpdate } from './levels.ts'
 import { ConfigsInForce } from './configs-in-force.ts'
+import {
+  decideMemberChange,
+  type MemberChange,
+  type MemberResult,
+} from './members/member-commands.ts'
 import { changeBetween, changeOf } from './metadata-change.ts'
 import type { BrokerImage, MetadataChange, MetadataImage, TopicImage } from './metadata-image.ts'
 import {
@@ -62,10 +66,17 @@ import {
 import { decodeMetadataSnapshot, encodeMetadataSnapshot } from './metadata-snapshot.ts'
 import { applyMetadata, EMPTY_METADATA, type MetadataState } from './metadata-state.ts'
 import type { MetadataView } from './metadata-view.ts'
+import type {
+  ConfigurationReport,
+  ReassignOptions,
+  ReassignPartition,
+} from './reassignment/commands.ts'
+import { ReassignmentDriver } from './reassignment/driver.ts'
+import { placementNodes } from './placement.ts'
 import { notDone, refusals } from './refusals.ts'
 import { decideRegistration } from './register-broker.ts'
 import { TokenCommands } from './token-commands.ts'
-import { TopicCommands } from './topic-commands.ts'
+import { type CommandContext, TopicCommands } from './topic-commands.ts'
 
 export interface ControllerOptions {
   readonly log: ReplicatedLog
@@ -110,6 +121,7 @@ export class Controller implements MetadataView {
   readonly #topicCommands: TopicCommands
   readonly #accessCommands: AccessCommands
   readonly #tokenCommands: TokenCommands
+  readonly #reassignments: ReassignmentDriver
   #listeners: readonly ((change: MetadataChange) => void)[] = []
   #onReady: (() => void) | undefined
   #stopObserving: (() => void) | undefined
@@ -169,8 +181,13 @@ export class Controller implements MetadataView {
       onApplied: (before, image, records) => this.#onApplied(before, image, records),
       onServing: () => {
         if (this.image.clusterId === '') void this.#form(clusterId ?? newUuid(env.random), members)
+        this.#reassignments.wake()
         this.#checkReady()
       },
+    })
+    this.#reassignments = new ReassignmentDriver({
+      ...{ env, nodeId, log, machine: this.#machine, configs: () => this.brokerConfigs() },
+      health: { isUp, isReachable: (node) => buildOf(node) !== undefined },
     })
   }
 
@@ -224,6 +241,7 @@ export class Controller implements MetadataView {
   /** Stops following the log, which stays open. */
   close(): void {
     this.#stopObserving?.()
+    this.#reassignments.close()
     this.#machine.close()
   }
 
@@ -306,6 +324,17 @@ export class Controller implements MetadataView {
     return this.#topicCommands.alterClientQuotas(alterations, validateOnly)
   }
 
+  alterReassignments(
+    asked: readonly ReassignPartition[],
+    options: ReassignOptions = {},
+  ): Promise<CommandResult[]> {
+    return this.#topicCommands.alterReassignments(asked, options)
+  }
+
+  reportConfigurations(reports: readonly ConfigurationReport[]): Promise<CommandResult[]> {
+    return this.#topicCommands.reportConfigurations(reports)
+  }
+
   changeTiers(changes: readonly SeenTierChange[]): Promise<CommandResult[]> {
     return this.#topicCommands.changeTiers(changes)
   }
@@ -349,6 +378,16 @@ export class Controller implements MetadataView {
     })
     if (outcome.kind !== 'done') return refusals.allocateProducerIds(notDone(outcome))
     return { ...DONE, first: outcome.response, count: PRODUCER_ID_BLOCK }
+  }
+
+  async changeMember(change: MemberChange): Promise<MemberResult> {
+    const outcome = await this.#machine.submit((state) =>
+      decideMemberChange(state, change, {
+        founders: this.#log.voters,
+        broker: this.brokerConfigs(),
+      }),
+    )
+    return outcome.kind === 'done' ? outcome.response : { ...notDone(outcome), nodeId: null }
   }
 
   async registerBroker(broker: BrokerImage): Promise<CommandResult> {
@@ -402,18 +441,15 @@ export class Controller implements MetadataView {
     return outcome.kind === 'done' ? outcome.response : notDone(outcome)
   }
 
-  #context(state: MetadataState): DecisionContext {
-    const nodes = [...state.brokers.values()].map(({ nodeId, rack }) => ({
-      nodeId,
-      rack,
-      up: this.#isUp(nodeId),
-    }))
+  #context(state: MetadataState): CommandContext {
     const broker = this.brokerConfigs()
     return {
-      nodes: nodes.toSorted((a, b) => a.nodeId - b.nodeId),
+      nodes: placementNodes(state, this.#isUp),
       broker,
       newId: () => newUuid(this.#env.random),
       bounds: this.#bounds,
+      nowMs: this.#env.clock.nowMs(),
+      era: eraOf(this.#log.role.epoch),
       tiering: {
         hasObjectStore: broker['chronik.object.store'] !== '',
         inForce: (own) => this.#configs.ofTopicIn(state, own),
@@ -432,6 +468,7 @@ export class Controller implements MetadataView {
   #changed(change: MetadataChange): void {
     if (change.brokerConfigsChanged) this.#configs.forget()
     for (const listener of this.#listeners) listener(change)
+    this.#reassignments.wake(change)
     this.#checkReady()
   }
 }

@@ -5,6 +5,7 @@
 import { assert } from '../base/assert.ts'
 import type { NodeId } from '../base/brand.ts'
 import { KNOWN_LEVELS, type LevelRange } from '../base/format-level.ts'
+import { member, memberRemoved } from './members/member-records.ts'
 import { accessRule } from './records/access-rule.ts'
 import { broker } from './records/broker.ts'
 import { brokerConfig } from './records/broker-config.ts'
@@ -19,6 +20,7 @@ import { draining } from './records/draining.ts'
 import { feature } from './records/feature.ts'
 import { groupConfig } from './records/group-config.ts'
 import { level } from './records/level.ts'
+import { metadataVoters, partitionVoters } from './records/voters.ts'
 import { partitions } from './records/partitions.ts'
 import { producerIds } from './records/producer-ids.ts'
 import { tier } from './records/tier.ts'
@@ -34,6 +36,8 @@ const KINDS = {
   cluster,
   feature,
   broker,
+  member,
+  memberRemoved,
   brokerConfig,
   groupConfig,
   draining,
@@ -48,6 +52,8 @@ const KINDS = {
   topic,
   partitions,
   directories,
+  partitionVoters,
+  metadataVoters,
   topicConfig,
   topicDeleted,
 }

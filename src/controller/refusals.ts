@@ -32,6 +32,7 @@ export const refusals: Refusals = {
   createAccessRules: (error, rules) => rules.map(() => error),
   deleteAccessRules: (error, filters) => filters.map(() => ({ ...error, rules: [] })),
   allocateProducerIds: (error) => ({ ...error, first: -1, count: 0 }),
+  changeMember: (error) => ({ ...error, nodeId: null }),
   registerBroker: (error) => error,
   setDraining: (error) => error,
   alterUsers: (error, changes) =>
@@ -40,6 +41,8 @@ export const refusals: Refusals = {
   changeToken: (error) => ({ ...error, token: null }),
   dropExpiredTokens: (error) => error,
   alterClientQuotas: (error, alterations) => alterations.map(() => error),
+  alterReassignments: (error, partitions) => partitions.map(() => error),
+  reportConfigurations: (error, reports) => reports.map(() => error),
   changeTiers: (error, changes) => changes.map(() => error),
   changeBucketLease: (error) => error,
   updateFeatures: (error) => error,

@@ -5,6 +5,7 @@
 import type { LeaderEpoch, NodeId, Offset } from '../base/brand.ts'
 import { nextEra } from '../base/era.ts'
 import { comparePositions, type Position } from '../base/position.ts'
+import { majorityOf, type VoterSet } from '../base/voter-set.ts'
 import type { RaftEvent } from './events.ts'
 import type { BatchRef } from './messages.ts'
 import type { Raft } from './raft.ts'
@@ -37,7 +38,7 @@ export type Verdict =
    */
   | { readonly kind: 'unheard'; readonly nodes: readonly NodeId[]; readonly enough: boolean }
 
-type Core = Pick<Raft, 'self' | 'term' | 'suspect' | 'leader' | 'end' | 'logStart'>
+type Core = Pick<Raft, 'self' | 'term' | 'suspect' | 'leader' | 'end' | 'logStart' | 'floor'>
 
 /** Of the replica's log. */
 export interface StoredShape {
@@ -52,8 +53,11 @@ export function lossStateOf(core: Core, stored: StoredShape): ReplicaState {
   return { term, suspect, led: leader !== undefined, end: left, torso }
 }
 
-const isTorso = ({ end }: Core, { tombstonesRemovedBelow }: StoredShape): boolean =>
-  end.offset < tombstonesRemovedBelow
+/** A replica below its floor would refuse its vote to every log that is left. A suspect's floor goes when its loss is accepted. */
+function isTorso({ end, floor, suspect }: Core, { tombstonesRemovedBelow }: StoredShape): boolean {
+  if (end.offset < tombstonesRemovedBelow) return true
+  return !suspect && floor !== undefined && comparePositions(end, floor) < 0
+}
 
 /**
  * What the replica is to be told; nothing: it must not be taken for whole (any more). A torso goes first, and leaves a suspect: then
@@ -62,12 +66,19 @@ const isTorso = ({ end }: Core, { tombstonesRemovedBelow }: StoredShape): boolea
 export function eventsOfLoss(
   core: Core,
   stored: StoredShape,
-  { term, nowMs }: { readonly term: LeaderEpoch; readonly nowMs: number },
+  {
+    term,
+    voters,
+    nowMs,
+  }: { readonly term: LeaderEpoch; readonly voters?: VoterSet | undefined; readonly nowMs: number },
 ): readonly RaftEvent<BatchRef>[] {
   if (core.leader !== undefined || core.term >= term) return []
   // A torso it could still become.
   if (comparePositions(stored.durable, core.end) < 0) return []
-  if (!isTorso(core, stored)) return core.suspect ? [{ kind: 'accept-loss', term, nowMs }] : []
+  if (!isTorso(core, stored)) {
+    if (voters !== undefined) return [{ kind: 'accept-loss', term, voters, nowMs }]
+    return core.suspect ? [{ kind: 'accept-loss', term, nowMs }] : []
+  }
   const message = { kind: 'higher-term', term } as const
   return [{ kind: 'message', from: core.self, message, nowMs }, { kind: 'distrust' }]
 }
@@ -82,7 +93,7 @@ export function judgeLoss(voters: ReadonlyMap<NodeId, ReplicaState | undefined>)
   }
   if (heard.some(([, { led }]) => led)) return { kind: 'led' }
   const suspects = heard.filter(([, { suspect }]) => suspect)
-  const majority = Math.floor(voters.size / 2) + 1
+  const majority = majorityOf(voters.size)
   const missing = majority - (heard.length - suspects.length)
   if (missing <= 0) return { kind: 'electable' }
   if (unheard.length > 0) {

@@ -1,27 +1,17 @@
 // The composition root: one node put together from its parts, for the command line, for programs that embed it, and for the
 // simulator. Everything it needs of the world comes through `env`.
 
-import { asNodeId, type NodeId } from '../base/brand.ts'
 import { type ConfigTexts, resolveBrokerConfigs } from '../base/config/resolve.ts'
-import { KNOWN_LEVELS, levelProblem, type LevelRange } from '../base/format-level.ts'
+import { KNOWN_LEVELS } from '../base/format-level.ts'
 import { Metrics } from '../base/metrics/registry.ts'
 import { Broker, type BrokerOptions } from '../broker/broker.ts'
-import { ClusterController, type ControllerLink } from '../controller/cluster-controller.ts'
-import { Controller, newUuid } from '../controller/controller.ts'
+import { newUuid } from '../controller/controller.ts'
 import type { MetadataView } from '../controller/metadata-view.ts'
-import { DirectoryLevel } from '../controller/directory-level.ts'
-import { TokenExpiry } from '../controller/token-expiry.ts'
-import { LevelRise } from '../controller/level-rise.ts'
-import { levelOf, METADATA_LOG_DIRECTORY, METADATA_LOG_ID } from '../controller/metadata-image.ts'
 import type { Env } from '../env/env.ts'
 import { GroupCoordinator } from '../groups/group-coordinator.ts'
-import { CallMethod } from '../cluster/methods.ts'
 import { PlaceTaken } from '../cluster/formation.ts'
-import type { MultiRaft } from '../replication/multiraft.ts'
-import { RaftLogHost } from '../replicated/raft-log-host.ts'
 import type { ShareStatePort } from '../protocol/share-state-port.ts'
 import type { LogHost, ReplicatedLog } from '../replicated/replicated-log.ts'
-import type { Store } from '../storage/store.ts'
 import type { TierAdmin } from '../tiering/tier-admin.ts'
 import type { ReadyWhen } from '../admin/health.ts'
 import type { ClusterAdmin, Readiness } from '../admin/cluster-admin.ts'
@@ -31,23 +21,18 @@ import { accessControl } from './access-control.ts'
 import { AdminHttp } from './admin-http.ts'
 import { AuditTrail } from './audit-trail.ts'
 import { Closing } from './closing.ts'
-import { lossAdmin } from '../admin/node-loss-admin.ts'
 import { nodeCertificates } from './encrypted-listeners.ts'
 import { Leaving } from './leaving.ts'
 import type { ListenerCertificates } from './listener-certificates.ts'
 import { clusterEncryption } from './cluster-options.ts'
-import {
-  METADATA_LOG_CONFIG,
-  type NodeReplication,
-  openReplication,
-  waitsForMajority,
-} from './replication.ts'
-import {
-  type LeaderMoves,
-  MOVES_ALONE,
-  NodeClusterAdmin,
-  type PeerFacts,
-} from '../admin/node-cluster-admin.ts'
+import { joinCluster } from './members/join.ts'
+import { identify } from './members/node-identity.ts'
+import { IdentityChanged } from './members/removal-watch.ts'
+import { clusterAdmin } from './open-admin.ts'
+import { openScaling } from './open-scaling.ts'
+import { type Known, openMetadata } from './open-metadata.ts'
+import { openReplication } from './replication.ts'
+import { MOVES_ALONE } from '../admin/node-cluster-admin.ts'
 import { groupMetadata } from '../broker/group-metadata.ts'
 import { declareClusterMetrics } from '../admin/metrics/cluster-metrics.ts'
 import {
@@ -64,7 +49,6 @@ import {
   checkOptions,
   type ChronikOptions,
   DEFAULT_LISTENERS,
-  OptionsError,
   staticConfigTexts,
 } from './options.ts'
 import { OnceInSync } from './once-in-sync.ts'
@@ -72,14 +56,19 @@ import { openObjectStorage } from './open-object-storage.ts'
 import { makeFirstUser } from './first-user.ts'
 import { ownNetwork } from './own-names.ts'
 import { checkNodeId, openStorage } from './own-storage.ts'
-import { advertise, type NodeListener, register, untilDone } from './registering.ts'
+import { advertise, type NodeListener, register } from './registering.ts'
 
 /** Programs that embed a node name the type of its listeners. */
 export type { NodeListener }
 
 interface Parts {
+  readonly nodeId: number
+  /** Resolves when the node was removed from its cluster and has closed everything but HTTP. */
+  readonly removed: Promise<void>
   readonly listeners: readonly NodeListener[]
   readonly http: { readonly host: string; readonly port: number } | undefined
+  readonly registryAddress: { readonly host: string; readonly port: number } | undefined
+  readonly broker: Pick<Broker, 'registry'>
   readonly controller: MetadataView
   readonly dataDir: string
   readonly admin: ClusterAdmin
@@ -96,9 +85,19 @@ const LEAVE_MS_MAX = 1_000
 
 /** A running node. */
 export class Chronik {
+  readonly nodeId: number
+  /**
+   * Resolves when the node was removed from its cluster and has stopped serving. It keeps only its HTTP port, where `/readyz` says so,
+   * until `stop`.
+   */
+  readonly removed: Promise<void>
   readonly listeners: readonly NodeListener[]
   /** Undefined where HTTP is off. */
   readonly http: { readonly host: string; readonly port: number } | undefined
+  /** The schema registry's own port; undefined without `chronik.schema.registry.address`. */
+  readonly registryAddress: { readonly host: string; readonly port: number } | undefined
+  /** The schema registry without HTTP. */
+  readonly registry: Pick<Broker['registry'], 'answer' | 'resolve'>
   readonly clusterId: string
   readonly dataDir: string
   /** What operators see of the cluster and tell it to do. */
@@ -116,8 +115,12 @@ export class Chronik {
   #stopping: Promise<void> | undefined
 
   private constructor(parts: Parts) {
+    this.nodeId = parts.nodeId
+    this.removed = parts.removed
     this.listeners = parts.listeners
     this.http = parts.http
+    this.registryAddress = parts.registryAddress
+    this.registry = parts.broker.registry
     this.clusterId = parts.controller.image.clusterId
     this.dataDir = parts.dataDir
     this.admin = parts.admin
@@ -137,17 +140,21 @@ export class Chronik {
   }
 
   /**
-   * Starts a node; resolves when it serves. Fails with OptionsError, with NetError where a port can't be taken, with
+   * Starts a node; resolves when it serves. Fails with OptionsError, NodeRemovedError, NetError where a port can't be taken, or
    * DiskError or FormatError where the data directory can't be used; nothing is left open then.
    */
   static async start(options: ChronikOptions = {}): Promise<Chronik> {
-    for (;;) {
-      const closing = new Closing()
+    const given = checkOptions(options)
+    const world = options.env ?? (await realEnv())
+    const closing = new Closing()
+    const dataDir = options.dataDir ?? (await ownDirectory(closing))
+    for (const mark = closing.mark(); ;) {
       try {
-        return new Chronik(await startParts(options, closing))
+        return new Chronik(await startParts(options, { world, dataDir, given }, closing))
       } catch (error) {
-        await closing.run()
-        if (!(error instanceof PlaceTaken)) throw error
+        const startsAgain = error instanceof PlaceTaken || error instanceof IdentityChanged
+        await closing.run(startsAgain ? mark : 0)
+        if (!startsAgain) throw error
       }
     }
   }
@@ -172,21 +179,20 @@ export class Chronik {
   }
 }
 
-/** What parts that are there before the others will want of them. */
-interface Known {
-  metadata?: MetadataView
-  http?: AdminHttp
-  /** Resolves once the broker's partitions are open. */
-  readonly broker: PromiseWithResolvers<Broker>
+/** What stays the same when a start begins again under another identity. */
+interface StartBasis {
+  readonly world: Env
+  readonly dataDir: string
+  readonly given: ConfigTexts
 }
 
-async function startParts(options: ChronikOptions, closing: Closing): Promise<Parts> {
-  const { nodeId: id = 1, listeners = DEFAULT_LISTENERS, levels = KNOWN_LEVELS } = options
-  const nodeId = asNodeId(id)
-  const given = checkOptions(options)
+/** The first half of a start: HTTP, storage, and the node's place in its cluster. */
+async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Closing) {
+  const { world, dataDir, given } = basis
+  const { nodeId, options, file, isJoining } = await identify(asked, world, dataDir)
+  const { listeners = DEFAULT_LISTENERS, levels = KNOWN_LEVELS } = options
   const metrics = new Metrics()
   const startConfig = resolveBrokerConfigs({ staticBroker: given })
-  const world = options.env ?? (await realEnv())
   const trail = auditTrail(startConfig, { nodeId, metrics, clock: world.clock })
   const known: Known = { broker: Promise.withResolvers() }
   const { env, events } = watched({ ...world, log: trail.watch(world.log) }, options, known)
@@ -202,23 +208,43 @@ async function startParts(options: ChronikOptions, closing: Closing): Promise<Pa
   )
   known.http = http
   closing.add('http', () => http.close())
-  const dataDir = options.dataDir ?? (await ownDirectory(closing))
+  const whenRemoved = closing.mark()
   const staticConfigs = staticConfigTexts(given, { nodeId, dataDir, listeners, rack: options.rack })
   const config = resolveBrokerConfigs({ staticBroker: staticConfigs })
 
   declareDiskMetrics(metrics, env, dataDir)
-  const store = await openStorage(options, { env, dataDir, config, metrics, levels })
+  const store = await openStorage(options, { env, dataDir, config, metrics, levels, file })
   closing.add('storage', () => store.close())
+  const encryption = clusterEncryption(config['chronik.cluster.encryption'], listeners)
+  if (isJoining && asked.cluster !== undefined) {
+    const onWaiting = (reason: string): void => http.waitsForNodes(() => reason)
+    await joinCluster(asked, asked.cluster, { env, dataDir, store, encryption, file, onWaiting })
+    throw new IdentityChanged()
+  }
   checkNodeId(store, nodeId, dataDir)
 
   const replication = await openReplication({
-    ...{ env, nodeId, store, dataDir, levels, closing },
+    ...{ env, nodeId, store, dataDir, levels, closing, file, encryption },
     cluster: options.cluster,
-    encryption: clusterEncryption(config['chronik.cluster.encryption'], listeners),
     newClusterId: () => newUuid(env.random),
     observer: options.observer,
     onWaiting: (reason) => http.waitsForNodes(reason),
   })
+  return {
+    ...{ nodeId, options, listeners, levels, metrics, trail, known, env, events, authorizer },
+    ...{ certificates, http, whenRemoved, staticConfigs, config, store, replication },
+  }
+}
+
+async function startParts(
+  asked: ChronikOptions,
+  basis: StartBasis,
+  closing: Closing,
+): Promise<Parts> {
+  const { dataDir } = basis
+  const member = await openMember(asked, basis, closing)
+  const { nodeId, options, listeners, levels, metrics, trail, known, env, events } = member
+  const { authorizer, certificates, http, staticConfigs, config, store, replication } = member
   const { node, isCluster } = replication
   const { host, log, losses, controller } = await openMetadata(
     { ...replication, env, nodeId, store, metrics, staticConfigs, levels, closing, http },
@@ -243,6 +269,7 @@ async function startParts(options: ChronikOptions, closing: Closing): Promise<Pa
     ...{ timers: env.timers, cluster: node.cluster, share: broker.share },
     partitions: broker.partitions,
   })
+  const scaling = openScaling({ ...shared, dataDir, node, log, closing })
   await broker.open()
   known.broker.resolve(broker)
   const cleaner = objects?.serve(broker)
@@ -253,6 +280,7 @@ async function startParts(options: ChronikOptions, closing: Closing): Promise<Pa
     listeners: bound,
     http: http.address,
     options,
+    unlessRemoved: replication.unlessRemoved,
   })
   await makeFirstUser({ env, controller, closing, listeners: bound }, options.firstUser)
   dropOrphans({ env, store, host, controller })
@@ -260,7 +288,17 @@ async function startParts(options: ChronikOptions, closing: Closing): Promise<Pa
   closing.add('suspects', () => suspects.close())
   broker.serve()
   const moves = isCluster ? new ClusterLeaderMoves({ env, host, controller }) : MOVES_ALONE
-  const admin = clusterAdmin({ env, nodeId, node, suspects, controller, broker, log, moves })
+  const admin = clusterAdmin({
+    env,
+    nodeId,
+    node,
+    suspects,
+    controller,
+    broker,
+    log,
+    moves,
+    scaling,
+  })
   const parts = { env, nodeId, dataDir, admin, losses, controller, broker, host, metrics, events }
   const own = await ownClients({ env, nodeId, broker, cluster: node.cluster })
   const served = { ...parts, calls, listeners: bound, own, cleaner }
@@ -273,79 +311,14 @@ async function startParts(options: ChronikOptions, closing: Closing): Promise<Pa
   closing.add('readiness', () => http.leave())
   closing.add('happenings', logHappenings(parts))
   env.log.info('serving', { event: 'node', node: nodeId, cluster: controller.image.clusterId })
-  return { ...parts, ...http.shown, listeners: bound, tiers: cleaner, leaving, closing }
-}
-
-/** The metadata log, and the controller that follows it: at least as far as it was when this node last ran. */
-async function openMetadata(
-  parts: NodeReplication & {
-    readonly env: Env
-    readonly nodeId: NodeId
-    readonly store: Store
-    readonly metrics: Metrics
-    readonly staticConfigs: ConfigTexts
-    readonly levels: LevelRange
-    readonly closing: Closing
-    readonly http: AdminHttp
-  },
-  known: Known,
-) {
-  const { env, nodeId, store, metrics, staticConfigs, levels, closing, http } = parts
-  const { node, voters, clusterId: formed, isCluster } = parts
-  http.waitsForNodes(() => waitsForMajority(node.cluster))
-  const host = new RaftLogHost({ node, host: env.host, metrics })
-  closing.add('logs', () => host.close())
-  const log = await host.open({
-    id: METADATA_LOG_ID,
-    directory: METADATA_LOG_DIRECTORY,
-    config: METADATA_LOG_CONFIG,
-    voters,
-    ...(formed === undefined ? {} : { clusterId: formed }),
+  const removed = replication.removed.then(async () => {
+    const reason = `node ${nodeId} was removed from its cluster and can be switched off`
+    env.log.warn('this node was removed from its cluster and stops serving', { event: 'node' })
+    const failure = await closing.run(member.whenRemoved)
+    if (failure !== undefined) env.log.error(failure.message)
+    http.notReady(() => reason)
   })
-  const losses = lossAdmin({
-    ...{ ...parts, log: env.log, metadata: () => known.metadata },
-    checkOrphans: () => void known.broker.promise.then((one) => one.transactions.checkOrphans()),
-  })
-  await http.offer(losses)
-  const local = await Controller.open({
-    ...{ log, nodeId, env, staticConfigs, levels },
-    ...(isCluster ? { members: voters } : {}),
-    isUp: (peer) => node.cluster.takesReplicas(peer),
-    buildOf: (peer) => node.cluster.buildOf(peer),
-    ...(formed === undefined ? {} : { clusterId: formed }),
-  })
-  const controller = isCluster
-    ? new ClusterController({ controller: local, nodeId, env, link: controllerLink(node) })
-    : local
-  closing.add('controller', () => local.close())
-  known.metadata = controller
-  // A start begins with a snapshot of the metadata, which may name topics whose deletion this node had carried out: their logs
-  // must not be made anew (law R7).
-  if (isCluster) await untilDone('to catch up with', env, () => controller.catchUp())
-  followLevel({ env, nodeId, node, store, controller, closing })
-  node.setLagMax(controller.brokerConfigs()['replica.lag.time.max.ms'])
-  http.notReady(() => 'it is opening its partitions')
-  return { host, log, losses, controller }
-}
-
-/** Also a cluster that is not as far yet as this build needs it is refused. */
-function followLevel(parts: {
-  readonly env: Env
-  readonly nodeId: NodeId
-  readonly node: MultiRaft
-  readonly store: Store
-  readonly controller: MetadataView
-  readonly closing: Closing
-}): void {
-  const { node, controller, closing } = parts
-  const problem = levelProblem(controller.knownLevels, levelOf(controller.image), 'the cluster')
-  if (problem !== undefined) throw new OptionsError(problem)
-  const directory = new DirectoryLevel(parts)
-  closing.add('level of the directory', () => directory.close())
-  const rise = new LevelRise({ ...parts, buildOf: (peer) => node.cluster.buildOf(peer) })
-  closing.add('level of the cluster', () => rise.close())
-  const expiry = new TokenExpiry(parts)
-  closing.add('expiry of tokens', () => expiry.close())
+  return { ...parts, ...http.shown, listeners: bound, tiers: cleaner, leaving, closing, removed }
 }
 
 function openGroups(
@@ -384,69 +357,6 @@ function newBroker(
       bind: { host, port },
     })),
   })
-}
-
-const CONTROLLER_CALL_MS_MAX = 15_000
-
-function controllerLink(node: MultiRaft): ControllerLink {
-  const { calls } = node.cluster
-  return {
-    isUp: (peer) => node.isUp(peer),
-    buildOf: (peer) => node.cluster.buildOf(peer),
-    call: (to, body) => calls.call(to, CallMethod.CONTROLLER, body, CONTROLLER_CALL_MS_MAX),
-    onCall: (handler) => calls.handle(CallMethod.CONTROLLER, handler),
-  }
-}
-
-function clusterAdmin(parts: {
-  readonly env: Env
-  readonly nodeId: NodeId
-  readonly node: MultiRaft
-  readonly suspects: Suspects
-  readonly controller: MetadataView
-  readonly broker: Broker
-  readonly log: ReplicatedLog
-  readonly moves: LeaderMoves
-}): NodeClusterAdmin {
-  const { env, nodeId, node, suspects, controller, broker, log, moves } = parts
-  return new NodeClusterAdmin({
-    timers: env.timers,
-    nodeId,
-    metadata: controller,
-    cluster: broker.cluster,
-    partitions: broker.partitions,
-    controllerEpoch: () => log.role.epoch,
-    facts: (of) => factsOf(of, { nodeId, node, controller }),
-    moves,
-    suspects: () => suspects.view(),
-    buildOf: (peer) => node.cluster.buildOf(peer),
-  })
-}
-
-function factsOf(
-  of: NodeId,
-  here: {
-    readonly nodeId: NodeId
-    readonly node: MultiRaft
-    readonly controller: MetadataView
-  },
-): PeerFacts {
-  const { nodeId, node, controller } = here
-  const { brokers, draining } = controller.image
-  const isSelf = of === nodeId
-  const registered = brokers.get(String(of))
-  const encrypted = node.cluster.encryptsWith(of)
-  const trouble = node.cluster.troubleWith(of)
-  return {
-    up: isSelf || node.isUp(of),
-    bootId: isSelf ? node.cluster.bootId : (node.cluster.bootIdOf(of) ?? null),
-    version: node.cluster.buildOf(of)?.version ?? null,
-    draining: draining.has(of),
-    ...(encrypted === undefined ? {} : { encrypted }),
-    ...(trouble === undefined ? {} : { trouble }),
-    raft: registered?.raft ?? null,
-    http: registered?.http ?? null,
-  }
 }
 
 /** A node that knows no controller is cut off from the majority: its metadata may be old, and nothing can be changed. */

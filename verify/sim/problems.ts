@@ -51,6 +51,21 @@ export const problemMeanings = {
   'read-cycle': "Transactions read each other's records in a cycle.",
   'hanging-transaction':
     'A transaction stayed open in a partition after its coordinator had ended it.',
+  'wrong-voters': "A replica's voters were not those of its last epoch start.",
+  'no-quorum': 'An election, a commit or a log start lacked a majority of one voter set.',
+  'learner-campaigned': 'A replica campaigned although its own configuration does not name it.',
+  'illegal-change':
+    'An epoch began with voters that may not follow the previous ones yet, or under a leader that is not among them.',
+  'learner-ahead': 'A replica that is no voter was sent uncommitted entries.',
+  'floor-lost': 'A replica could vote for a log that lacks a commit that it had held as a voter.',
+  'deleted-too-early': 'A replica was deleted before its removal was committed and recorded.',
+  'healed-too-early':
+    'A suspect replica was healed before every other voter had confirmed the term.',
+  'tombstones-not-kept': 'Compaction was free to remove tombstones that a learner had yet to copy.',
+  'wrong-member': 'A node was admitted twice, or under a wrong id.',
+  'below-level': 'A partition was reassigned before the feature level allowed it.',
+  'move-stalled': 'A partition took no writes for 5 s after its new replica had died.',
+  'change-stuck': 'After the faults had ended, a join, removal or reassignment did not finish.',
   'two-owners': 'Two members of a group owned one partition at the same time.',
   'not-converged':
     'After the faults had ended, a group did not assign each partition to one member.',
@@ -62,6 +77,15 @@ export const problemMeanings = {
   'record-stuck': 'After the faults had ended, a share group did not finish all records.',
   'wrong-dead-letter':
     'A record was dead-lettered although it was aborted, or neither rejected nor out of attempts.',
+  'id-reused': 'A schema id stood for two schemas.',
+  'version-reused': 'A version of a subject had two ids without a permanent deletion in between.',
+  'schema-lost': 'A node did not find a schema whose registration had been acknowledged.',
+  'registry-differs':
+    'A response about a subject did not reflect exactly its acknowledged changes.',
+  'incompatible-accepted':
+    "A schema was registered although it is incompatible with the subject's latest one.",
+  'invalid-id-stored': "A topic that validates schema ids stored an id that is not its subject's.",
+  'valid-id-refused': 'A batch with a registered schema id got an error that is not retriable.',
   'no-progress': 'A client made no progress after the faults had ended.',
   stuck: 'A client, backup or restore did not finish.',
   'not-settled': 'After the faults had ended, a partition had no leader or a lagging replica.',

@@ -10,6 +10,8 @@ import type { ChaosReports } from '../chaos-reports.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
 import type { LossAdmin } from '../loss-admin.ts'
 import type { TierAdmin } from '../../tiering/tier-admin.ts'
+import type { RegistryService } from '../../registry/registry-service.ts'
+import type { Asker } from '../../security/authorizer.ts'
 import type { ClusterWatch } from '../watch/cluster-watch.ts'
 import type { Feed } from '../watch/feed.ts'
 import type { AnswerOf, May, Operation, OperationInput, Visit } from './operation.ts'
@@ -23,6 +25,8 @@ export interface Here {
   /** Undefined: there is no object store. */
   readonly cleaner: Pick<TierAdmin, 'check' | 'claim'> | undefined
   readonly kafka: KafkaAccess
+  /** Absent only in tests. */
+  readonly registry?: Pick<RegistryService, 'resolve' | 'decode'>
   readonly watch: ClusterWatch
   readonly feed: Feed
   readonly reports: ChaosReports
@@ -50,6 +54,8 @@ export type Handlers<Table extends Readonly<Record<string, Operation>>> = {
     may: May,
     visit: Visit,
     meter: QuotaMeter,
+    /** Absent only in tests. */
+    asker?: Asker,
   ) => AnswerOf<Table[Name]> | Promise<AnswerOf<Table[Name]>>
 }
 
@@ -72,6 +78,9 @@ export function hereBeforeServing(
       return refuse()
     },
     get kafka() {
+      return refuse()
+    },
+    get registry() {
       return refuse()
     },
     get watch() {

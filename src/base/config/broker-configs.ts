@@ -15,10 +15,13 @@ import {
   longConfig,
   stringConfig,
 } from './definition.ts'
+import { balanceConfigs } from './balance-configs.ts'
 import { encryptionConfigs } from './encryption-configs.ts'
 import { loginConfigs } from './login-configs.ts'
 import { objectStoreConfigs } from './object-store-configs.ts'
 import { quotaConfigs } from './quota-configs.ts'
+import { reassignmentConfigs } from './reassignment-configs.ts'
+import { replicaSelectorConfigs } from './replica-selector-configs.ts'
 import { superusersProblem } from './superusers.ts'
 import { tierCopyingConfigs } from './tier-copying-configs.ts'
 import { tierReadingConfigs } from './tier-reading-configs.ts'
@@ -26,6 +29,7 @@ import { topicConfigs } from './topic-configs.ts'
 import { internalTopicConfigs } from './internal-topic-configs.ts'
 import { transactionConfigs } from './transaction-configs.ts'
 import { consumerGroupConfigs } from './consumer-group-configs.ts'
+import { schemaRegistryConfigs } from './schema-registry-configs.ts'
 import { shareGroupConfigs } from './share-group-configs.ts'
 import { sharePartitionConfigs } from './share-partition-configs.ts'
 
@@ -81,6 +85,7 @@ export const brokerConfigs = {
       'The rack of this node. Replicas are spread across racks, because the nodes of one rack may fail together. An empty ' +
       'value means that the node has no rack.',
   }),
+  ...replicaSelectorConfigs,
   'num.partitions': intConfig({
     default: 1,
     min: 1,
@@ -246,9 +251,9 @@ export const brokerConfigs = {
     min: -1,
     importance: 'high',
     documentation:
-      'The replication factor of __consumer_offsets. The config applies only when __consumer_offsets is created. With -1, ' +
+      'The replication factor of __consumer_offsets. A positive value applies only when the topic is created. With -1, ' +
       'the replication factor is five or, in a smaller cluster, the largest odd number that does not exceed the number of ' +
-      'nodes.',
+      'nodes, and it follows the cluster as nodes join and leave.',
     refuse: AUTO_OR_POSITIVE,
   }),
   'offset.metadata.max.bytes': intConfig({
@@ -353,6 +358,7 @@ export const brokerConfigs = {
   }),
   ...loginConfigs,
   ...quotaConfigs,
+  ...reassignmentConfigs,
   ...objectStoreConfigs,
   ...tierCopyingConfigs,
   ...tierReadingConfigs,
@@ -361,6 +367,8 @@ export const brokerConfigs = {
   ...consumerGroupConfigs,
   ...shareGroupConfigs,
   ...sharePartitionConfigs,
+  ...schemaRegistryConfigs,
+  ...balanceConfigs,
   'chronik.groups.max': intConfig({
     default: 20_000,
     min: 1,

@@ -202,10 +202,6 @@ const kafkaOnly: readonly KafkaOnly[] = [
     why: 'tiered storage is built in, and has no plugins or thread pools to configure',
   },
   {
-    names: ['replica.selector.class'],
-    why: 'consumers fetch from leaders only',
-  },
-  {
     names: ['cordoned.log.dirs'],
     why: 'a node has one data directory; `chronik cluster drain` keeps new replicas off it',
   },
@@ -218,12 +214,8 @@ const kafkaOnly: readonly KafkaOnly[] = [
 /** What is not on Kafka's list of broker configs, and is said all the same: by tools, by files of older versions. */
 const unlisted: readonly KafkaOnly[] = [
   {
-    names: [
-      'leader.replication.throttled.rate',
-      'follower.replication.throttled.rate',
-      'replica.alter.log.dirs.io.max.bytes.per.second',
-    ],
-    why: 'replication throttling is not available yet',
+    names: ['replica.alter.log.dirs.io.max.bytes.per.second'],
+    why: 'a node has one data directory, so replicas never move between directories',
   },
   {
     names: ['rsm.config.', 'rlmm.config.'],

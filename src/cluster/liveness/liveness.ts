@@ -10,6 +10,7 @@
 
 import { assert } from '../../base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '../../base/brand.ts'
+import type { VoterSet } from '../../base/voter-set.ts'
 import type { Timer } from '../../env/env.ts'
 import {
   decodeHeartbeat,
@@ -24,18 +25,29 @@ import {
 } from './heartbeat.ts'
 import type { DownReason, LivenessOptions, Process } from './liveness-options.ts'
 import { LivePeer, type OwnNews, type PeerClaim, type ToldStatus } from './peer.ts'
-import { ReadRounds } from './read-rounds.ts'
+import { ReadIndexBatcher } from './read-index-batcher.ts'
 import { VersionedList } from './versioned-list.ts'
+
+/**
+ * With more peers than this, an idle peer gets a heartbeat only every second interval, because the cost of heartbeats grows with the
+ * size of the cluster. Silence is still counted in intervals, so failures are detected as quickly.
+ */
+const FULL_RATE_PEERS_MAX = 4
+/** A peer that has not answered for more intervals than this gets every heartbeat again. */
+const IDLE_UNANSWERED_MAX = 3
+
+const NO_CLAIMS: ReadonlyMap<LogId, PeerClaim> = new Map()
 
 export class Liveness {
   readonly #options: LivenessOptions
   readonly #intervalMs: number
   readonly #electionTimeoutMs: number
-  readonly #peers: ReadonlyMap<NodeId, LivePeer>
+  readonly #peers: Map<NodeId, LivePeer>
   readonly #claims = new VersionedList<LogId, LeaderEpoch>()
-  readonly #rounds: ReadRounds
+  readonly #rounds: ReadIndexBatcher
   #status: ToldStatus = { version: 0, bytes: new Uint8Array() }
   #sessions = 0
+  #ticks = 0
   #tick: Timer | undefined
   #flush: Timer | undefined
   #closed = false
@@ -49,7 +61,7 @@ export class Liveness {
     this.#intervalMs = intervalMs
     this.#electionTimeoutMs = electionTimeoutMs
     this.#peers = new Map(peers.map((node) => [node, new LivePeer(node)]))
-    this.#rounds = new ReadRounds({
+    this.#rounds = new ReadIndexBatcher({
       env,
       self: self.nodeId,
       timeoutMs: options.confirmTimeoutMs ?? 2 * electionTimeoutMs,
@@ -82,12 +94,21 @@ export class Liveness {
 
   /** What the node says it leads; nothing while it is down. */
   claimsOf(node: NodeId): ReadonlyMap<LogId, PeerClaim> {
-    const peer = this.#peers.get(node)
-    assert(peer !== undefined, () => `node ${node} is no peer`)
-    return peer.pairing.claims
+    return this.#peers.get(node)?.pairing.claims ?? NO_CLAIMS
   }
 
   // ── What the driver says ──────────────────────────────────────────────────────────────────────────────────────────
+
+  /** A peer that is no longer listed goes down first. */
+  setPeers(nodes: readonly NodeId[]): void {
+    assert(!nodes.includes(this.#options.self.nodeId), 'a node is no peer of itself')
+    for (const node of [...this.#peers.keys()]) {
+      if (nodes.includes(node)) continue
+      this.transportDown(node)
+      this.#peers.delete(node)
+    }
+    for (const node of nodes) if (!this.#peers.has(node)) this.#peers.set(node, new LivePeer(node))
+  }
 
   /** This node leads the group in this epoch, a higher one than it claimed before. */
   claim(group: LogId, epoch: LeaderEpoch): void {
@@ -136,11 +157,11 @@ export class Liveness {
   }
 
   /**
-   * Law R9: true once a majority of the voters, this node counted, has said in a round that began after this call that it
+   * Law R9: true once a majority of each voter set, this node counted, has said in a round that began after this call that it
    * knows the claim and no higher epoch. False when the claim does not stand, is given up or contested, or after the
    * timeout. Calls of one group in one round share it.
    */
-  confirm(group: LogId, voters: readonly NodeId[], epoch: LeaderEpoch): Promise<boolean> {
+  confirm(group: LogId, voters: VoterSet, epoch: LeaderEpoch): Promise<boolean> {
     const claim = this.#claims.get(group)
     // This node counts by the same test as the others.
     const own = this.#options.handlers.epochOf(group)
@@ -311,12 +332,15 @@ export class Liveness {
 
   #onTick(): void {
     this.#schedule(this.#intervalMs)
+    this.#ticks += 1
+    const skipsIdle = this.#peers.size > FULL_RATE_PEERS_MAX && this.#ticks % 2 === 0
     for (const peer of this.#peers.values()) {
       if (peer.up && this.#isSilent(peer)) {
         peer.session = this.#newSession()
         this.#fellSilent(peer)
       }
       peer.unanswered += 1
+      if (skipsIdle && peer.unanswered <= IDLE_UNANSWERED_MAX && peer.isIdle(this.#own)) continue
       if (peer.boot !== undefined) this.#send(peer, !peer.up)
     }
     this.#remindOfContests()

@@ -3,7 +3,8 @@
 
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, asNodeId, asOffset, type NodeId, type Offset } from '../../base/brand.ts'
-import { NOTHING } from '../durability.ts'
+import type { VoterSet } from '../../base/voter-set.ts'
+import { type HardState, NOTHING } from '../durability.ts'
 import type { Effects, RaftEvent } from '../events.ts'
 import type { Message } from '../messages.ts'
 import { Raft, type RaftTiming } from '../raft.ts'
@@ -12,6 +13,7 @@ import { Invariants } from './invariants.ts'
 import { type Envelope, NetworkModel } from './network-model.ts'
 import { showMessage, showOperation } from './trace.ts'
 import { NO_VOTE, TestNode, TIMING, type Variant } from './test-node.ts'
+import { directoryOf, firstVoters } from './voters.ts'
 
 /** More steps than any test takes until its group rests. */
 const ROUNDS_MAX = 10_000
@@ -22,6 +24,8 @@ const KEYS = 6
 
 export interface ClusterOptions {
   readonly voters: number
+  /** How many more nodes have a replica. Every node outside the configuration is a learner. */
+  readonly spares?: number
   readonly random?: () => number
   readonly variant?: Variant
   /** Keeps a trace. */
@@ -36,7 +40,7 @@ export class Cluster {
   readonly trace: string[] = []
   /** Batches that some replica has compacted away. */
   readonly compacted = new Set<Offset>()
-  readonly #voters: readonly NodeId[]
+  readonly initialVoters: VoterSet
   readonly #random: () => number
   readonly #variant: Variant
   readonly #traced: boolean
@@ -49,9 +53,10 @@ export class Cluster {
     this.#variant = options.variant ?? { name: 'none' }
     this.#traced = options.traced ?? true
     this.#timing = { ...TIMING, ...options.timing }
-    this.nodes = Array.from({ length: options.voters }, (_, i) => new TestNode(asNodeId(i + 1)))
-    this.#voters = this.nodes.map(({ id }) => id)
-    this.invariants = new Invariants(() => this.nodes)
+    const length = options.voters + (options.spares ?? 0)
+    this.nodes = Array.from({ length }, (_, i) => new TestNode(asNodeId(i + 1)))
+    this.initialVoters = firstVoters(options.voters)
+    this.invariants = new Invariants(() => this.nodes, this.initialVoters)
     for (const { id } of this.nodes) this.start(id)
   }
 
@@ -79,7 +84,8 @@ export class Cluster {
     const { hardState } = node.durable
     node.core = new Raft<TestBatch>({
       self: node.id,
-      voters: this.#voters,
+      directoryId: directoryOf(node.id),
+      voters: this.initialVoters,
       hardState,
       log: node.durable,
       timing: this.#timing,
@@ -88,6 +94,8 @@ export class Cluster {
       nowMs: this.nowMs,
     })
     this.invariants.restarted(node.id)
+    const nodes = this.nodes.map((each) => each.id)
+    if (nodes.length > this.initialVoters.nodes.length) this.step(node, { kind: 'learners', nodes })
   }
 
   /** `kept`: how many of the operations that were not synced survive. */
@@ -112,6 +120,14 @@ export class Cluster {
     node.damaged = true
   }
 
+  /** Law R7: nothing but the tombstone is left, from which the next start creates the replica again. */
+  deleteReplica(id: number, tombstone: HardState): void {
+    const node = this.node(id)
+    if (node.core !== undefined) this.crash(id)
+    this.note(`${id} deletes its replica`)
+    node.disk.wipe(this.#variant.tombstone?.(tombstone) ?? tombstone)
+  }
+
   /** Law R5: it can't rely on its log any more, while it runs. */
   distrust(id: number): void {
     const node = this.node(id)
@@ -127,7 +143,7 @@ export class Cluster {
   // Connections
 
   #peers(id: NodeId): readonly NodeId[] {
-    return this.#voters.filter((voter) => voter !== id)
+    return this.nodes.map((node) => node.id).filter((peer) => peer !== id)
   }
 
   connectAll(): void {
@@ -280,8 +296,12 @@ export class Cluster {
     if (core.role === 'leader' && before.role !== 'leader') {
       this.note(`${node.id} leads ${core.term}`)
       this.invariants.leaderElected(node, asLeaderEpoch(core.term), before.end)
+      this.invariants.epochBegun(node, core)
     }
     this.#carryOut(node, effects)
+    if (core.established) {
+      this.invariants.deletionAnswered(core.logStartOnMajority(node.durable.logStart), core.term)
+    }
     this.#variant.after?.(node, this, event)
   }
 

@@ -25,6 +25,7 @@ const created = {
 
 type LaterCommand =
   | 'updateFeatures'
+  | 'changeMember'
   | 'alterUsers'
   | 'createAccessRules'
   | 'deleteAccessRules'
@@ -32,6 +33,8 @@ type LaterCommand =
   | 'changeToken'
   | 'dropExpiredTokens'
   | 'alterClientQuotas'
+  | 'alterReassignments'
+  | 'reportConfigurations'
   | 'changeTiers'
   | 'changeBucketLease'
 

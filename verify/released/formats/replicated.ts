@@ -30,7 +30,7 @@ import {
 import {
   decodeDescriptor,
   encodeDescriptor,
-  type GroupDescriptor,
+  type RaftConfiguration,
 } from '../../../src/replication/descriptor.ts'
 import {
   decodeProducerSnapshot,
@@ -58,11 +58,15 @@ const plainBroker: BrokerImage = {
 /** Written only once every node knows it. */
 type Later =
   | 'level'
+  | 'member'
+  | 'memberRemoved'
   | 'accessRule'
   | 'user'
   | 'decoySeed'
   | 'delegationToken'
   | 'clientQuota'
+  | 'partitionVoters'
+  | 'metadataVoters'
   | 'tier'
   | 'bucketLease'
   | 'groupConfig'
@@ -122,6 +126,10 @@ const laterParts: readonly string[] = [
   'decoySeed',
   'delegationTokens',
   'clientQuotas',
+  'reassignments',
+  'metadataGroup',
+  'members',
+  'removedMembers',
   'tiers',
   'formerManifests',
   'bucketLease',
@@ -215,7 +223,7 @@ const voters = [
   { nodeId: two, directoryId: 'q0Xe' },
 ]
 
-const descriptor = format<GroupDescriptor>({
+const descriptor = format<RaftConfiguration>({
   name: 'descriptor of a replica',
   values: [{ voters }, { voters, clusterId: TOPIC }],
   write: encodeDescriptor,

@@ -1,0 +1,29 @@
+// Puts together the parts of the registry that a node loads on first use.
+
+import type { Counter } from '../base/metrics/registry.ts'
+import { type RecordCodecs, recordCodecs } from '../schemas/records/codecs.ts'
+import type { Asker } from '../security/authorizer.ts'
+import type { RegistryOptions } from './cluster.ts'
+import { SchemaRegistry } from './registry.ts'
+import { type RegisteredSchema, resolveRegisteredSchema, type SchemaAddress } from './resolve.ts'
+import { RegistryApi } from './rest/api.ts'
+import { SchemaIdValidator } from './validation/validator.ts'
+
+export interface LoadedRegistry {
+  readonly registry: SchemaRegistry
+  readonly api: RegistryApi
+  readonly validator: SchemaIdValidator
+  readonly codecs: RecordCodecs
+  resolve(address: SchemaAddress, asker: Asker): Promise<RegisteredSchema | undefined>
+}
+
+export function loadRegistry(options: RegistryOptions, refusedBatches: Counter): LoadedRegistry {
+  const registry = new SchemaRegistry(options)
+  return {
+    registry,
+    api: new RegistryApi(registry, options),
+    validator: new SchemaIdValidator(registry, options, refusedBatches),
+    codecs: recordCodecs(options.env),
+    resolve: (address, asker) => resolveRegisteredSchema(registry, address, asker),
+  }
+}
