@@ -314,9 +314,9 @@ test('an empty node that the cluster names joins it', async () => {
 
 test('an empty node that the cluster does not name is refused', async () => {
   const old = new Founder(1, addresses(1, 2, 3), { formed: formed(1) }).start()
-  const stranger = new Founder(4, addresses(1, 2, 3, 4)).start()
-  await talk([old, stranger])
-  assert.match(stranger.refusal, /has the nodes 1, 2, 3; node 4 is not one of them/)
+  const nonMember = new Founder(4, addresses(1, 2, 3, 4)).start()
+  await talk([old, nonMember])
+  assert.match(nonMember.refusal, /has the nodes 1, 2, 3; node 4 is not one of them/)
 })
 
 test('a node of a formed cluster keeps to its list of nodes; their addresses may change', async () => {

@@ -1,4 +1,4 @@
-// Which level of formats could be in force, as far as the nodes' builds go (`base/format-level.ts`). It rises only while every
+// The highest feature level that the nodes' builds support (`base/format-level.ts`). It rises only while every
 // member is connected and knows the next one: a node that is away may come back as the build that it was.
 
 import type { NodeId } from '../base/brand.ts'

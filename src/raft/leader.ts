@@ -143,7 +143,7 @@ export class RaftLeader<B extends BatchRef> {
   mismatched(from: NodeId, message: AppendMismatch, nowMs: number): void {
     const { log } = this.#replica
     if (message.logStart <= log.end.offset) {
-      // It can't begin anew below its own start; what lies below one is committed, whether this replica knew it or not.
+      // A log can't be reset below its own start; what lies below a log start is committed, whether this replica knew it or not.
       this.#replica.setCommit(log.before(message.logStart))
       this.#replica.advanceLogStart(message.logStart)
     }

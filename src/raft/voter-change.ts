@@ -5,7 +5,7 @@
 //                           │   └── a leader outside C′ transfers leadership to a member of C′ first
 //                           └── not committed in time: the leader that introduced it withdraws it
 //
-// Any leader that finds itself in a joint epoch finishes the change, whoever began it.
+// Any leader that finds itself in a joint epoch finishes the change, even one that another leader began.
 
 import type { NodeId } from '../base/brand.ts'
 import { comparePositions } from '../base/position.ts'

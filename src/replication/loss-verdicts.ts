@@ -17,7 +17,7 @@ export interface KnownVoters {
   readonly initial: readonly NodeId[]
   /** The last recorded configuration; undefined before the first. */
   readonly recorded: { readonly epoch: LeaderEpoch; readonly voters: readonly Voter[] } | undefined
-  /** Whoever may be a voter. */
+  /** The nodes that may be voters. */
   readonly holders: readonly NodeId[]
 }
 

@@ -83,7 +83,7 @@ export async function openMetadata(
   closing.add('voter steps', () => steps.close())
   parts.followMetadata(controller)
   // A start begins with a snapshot of the metadata, which may name topics whose deletion this node had carried out: their logs
-  // must not be made anew (law R7).
+  // must not be created again (law R7).
   if (isCluster) await untilDone('to catch up with', env, () => unlessRemoved(controller.catchUp()))
   followLevel({ env, nodeId, node, store, controller, closing })
   node.setLagMax(controller.brokerConfigs()['replica.lag.time.max.ms'])

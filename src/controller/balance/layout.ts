@@ -43,7 +43,7 @@ export interface PlannedPartition {
 
 export class Layout {
   readonly nodes: readonly BalanceNode[]
-  /** Those that may change, in a fixed pseudo-random order: any run of them is a fair sample of the topics. */
+  /** The partitions that may move, in a fixed pseudo-random order, so that consecutive ones are spread over the topics. */
   readonly partitions: PlannedPartition[] = []
   /** By node: its share of `partitions`. */
   readonly movable: readonly Set<PlannedPartition>[]

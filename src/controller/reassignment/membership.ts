@@ -95,7 +95,7 @@ export function initialMembership(voters: readonly Voter[]): GroupMembership {
   return { initial: voters, voters, epoch: undefined, startOffset, reassignment: undefined }
 }
 
-/** Everyone who must keep a replica: the recorded voters and whoever the group may have made a voter since. */
+/** The nodes that must keep a replica: the recorded voters, and any node that may have become a voter since. */
 export function holdersOf({ voters, reassignment }: GroupMembership): readonly Voter[] {
   if (reassignment?.step === undefined) return voters
   return unionOf(voters, reassignment.step.voters, reassignment.superseded)
