@@ -46,9 +46,13 @@ export const Level = {
   SCHEMA_REGISTRY: 11,
   /** Epoch starts carry voters; replicas have floors and tombstones; the metadata holds members and reassignments; nodes join. */
   MEMBERSHIP: 12,
+  /** One frame between two nodes carries the messages of many Raft groups. */
+  BATCHED_FRAMES: 13,
+  /** Topics may be linked to a source cluster. */
+  LINK: 14,
 } as const
 
-export const KNOWN_LEVELS: LevelRange = { min: Level.FIRST, max: Level.MEMBERSHIP }
+export const KNOWN_LEVELS: LevelRange = { min: Level.FIRST, max: Level.LINK }
 
 /** As Kafka's clients and tools see it, among the cluster's features. */
 export const LEVEL_FEATURE = 'chronik.version'
