@@ -1,0 +1,98 @@
+// What a link, a promotion and a failover are given, and what they report.
+
+import type { TopicLink } from '../base/topic-link.ts'
+import type { Cluster, TopicInfo } from '../client/cluster.ts'
+import type { TopicPartition } from '../client/partition-offsets.ts'
+import type { Logger } from '../env/env.ts'
+
+/** A topic of the destination that is or was linked. */
+export interface LinkedTopic extends TopicLink {
+  readonly name: string
+  readonly topicId: string
+  readonly partitionCount: number
+}
+
+/** How a topic of the source is to look in the destination. */
+export interface TopicPlan {
+  /** Used when the topic is created; -1: the destination's default. */
+  readonly replicationFactor: number
+  /** All overrides. Others are removed, except those for which `isLocalConfig` holds. */
+  readonly configs: Readonly<Record<string, string>>
+}
+
+export interface LinkOptions {
+  readonly source: Cluster
+  readonly destination: Cluster
+  readonly log: Logger
+  /** Topics that the source calls internal are never offered. */
+  readonly includesTopic: (name: string) => boolean
+  readonly includesGroup: (groupId: string) => boolean
+  /** By name; a text says why the topic can't be linked. Topics that are left out are asked for again. */
+  readonly planTopics: (
+    topics: readonly TopicInfo[],
+  ) => Promise<ReadonlyMap<string, TopicPlan | string>>
+  readonly bytesPerSecondMax?: number | undefined
+}
+
+export interface LinkProgress {
+  /** Since this process started. */
+  readonly copiedBytes: number
+  readonly copiedRecords: number
+  /** The topics that this process copies, as of now. */
+  readonly topics: readonly LinkedTopic[]
+  /** Chosen topics that are neither copied by this process nor promoted, with the reason. */
+  readonly skippedTopics: ReadonlyMap<string, string>
+  readonly promotedTopics: number
+  /** The number of groups whose offsets are copied. */
+  readonly groups: number
+  readonly skippedGroups: ReadonlyMap<string, string>
+}
+
+export interface PromoteOptions extends LinkOptions {
+  /** The source must not change for this long. */
+  readonly quietMs: number
+  /** How long to wait for a quiet source, and for a copy that makes no progress. */
+  readonly timeoutMs: number
+  /** Runs when records and offsets are equal, before any topic becomes writable. If it throws, nothing is promoted. */
+  readonly beforeRelease?: () => Promise<void>
+  /** Called with what the promotion is waiting for. */
+  readonly onWaiting?: (obstacles: readonly Obstacle[]) => void
+}
+
+export type FailoverOptions = Pick<LinkOptions, 'destination' | 'includesTopic'>
+
+export interface Obstacle {
+  readonly kind: 'written' | 'open-transaction' | 'consumed' | 'behind' | 'stopped' | 'not-linked'
+  readonly topic: string
+  /** Null: the whole topic. */
+  readonly partition: number | null
+  /** Without the topic and the partition. */
+  readonly message: string
+}
+
+export interface Promotion {
+  /** With their last reports, which after a failover tell what may be missing. */
+  readonly promoted: readonly LinkedTopic[]
+  readonly alreadyPromoted: readonly LinkedTopic[]
+  /** Transactions that were open in the copy. */
+  readonly aborted: readonly (TopicPartition & { readonly transactions: number })[]
+  readonly groups: number
+  /** Groups whose offsets here are not the source's, with the reason. */
+  readonly skippedGroups: ReadonlyMap<string, string>
+}
+
+/** The operator has to act; the message says how. */
+export class LinkError extends Error {
+  override readonly name: string = 'LinkError'
+}
+
+/** The topics are still linked. */
+export class PromotionRefused extends LinkError {
+  override readonly name = 'PromotionRefused'
+  readonly obstacles: readonly Obstacle[]
+
+  constructor(obstacles: readonly Obstacle[]) {
+    super('the topics cannot be promoted yet')
+    this.obstacles = obstacles
+  }
+}
