@@ -7,7 +7,7 @@ import { Program } from '../program.ts'
 import type { Context } from '../suite.ts'
 import { jarsOf, type Library } from './libraries.ts'
 
-const SMALL_JVM = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xms32m', '-Xmx1g']
+export const SMALL_JVM = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xms32m', '-Xmx1g']
 
 /** Returns what starts a main class. One without a package is compiled from the file of its name in this directory. */
 export async function javaProgram(

@@ -25,6 +25,7 @@ const libraries = {
     ...['kafka-clients', 'connect-runtime', 'connect-mirror'].map((name) => kafka(name, '4.3.0')),
     ...LOG4J,
   ],
+  'oldest-kafka': [kafka('kafka_2.13', '2.8.2'), 'org.slf4j:slf4j-simple:1.7.30'],
   flink: [
     ...['flink-clients', 'flink-streaming-java', 'flink-connector-base'].map(flink),
     'org.apache.flink:flink-connector-kafka:5.0.0-2.2',

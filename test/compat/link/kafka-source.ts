@@ -1,0 +1,157 @@
+// An Apache Kafka cluster that a link follows: the newest version with a KRaft controller, or the oldest supported one with ZooKeeper.
+// The controller is a process of its own, so that every broker can be killed.
+
+import { type ChildProcess, spawn } from 'node:child_process'
+import { closeSync, existsSync, mkdirSync, openSync, writeFileSync } from 'node:fs'
+import path from 'node:path'
+import { ended, runOk } from '../../../src/chaos/processes/process.ts'
+import { ProcessServer } from '../../../src/chaos/processes/server.ts'
+import { freePorts } from '../../../src/env/node/testing/free-ports.ts'
+import { SECURITY_PROTOCOLS } from '../../../src/security/security-protocol.ts'
+import { SMALL_JVM } from '../ecosystem/java.ts'
+import { jarsOf } from '../ecosystem/libraries.ts'
+import { kafkaLibraries } from '../install.ts'
+
+export const SOURCE_VERSIONS = ['4.4', '2.8'] as const
+export type SourceVersion = (typeof SOURCE_VERSIONS)[number]
+
+export interface KafkaSourceOptions {
+  readonly version: SourceVersion
+  readonly directory: string
+  readonly brokers: number
+  /** Further lines of every server.properties, the KRaft controller's included. */
+  readonly settings?: readonly string[]
+  /** Of a single broker, beside its plaintext listener: PROTOCOL://host:port. */
+  readonly moreListeners?: readonly string[]
+}
+
+const CLUSTER_ID = 'c291cmNlLW9mLWEtbGluaw'
+const CONTROLLER_ID = 100
+const SESSION_TIMEOUT_MS = 6000
+
+export class KafkaBroker extends ProcessServer {
+  readonly #jvm: readonly string[]
+
+  constructor(directory: string, port: number, jvm: readonly string[]) {
+    super({ directory, port })
+    this.#jvm = jvm
+  }
+
+  start(): Promise<number> {
+    const args = [...this.#jvm, 'kafka.Kafka', propertiesIn(this.options.directory)]
+    return this.launch('java', args, process.env)
+  }
+}
+
+export interface KafkaSource {
+  readonly bootstrap: string
+  /** A broker's id is its index. */
+  readonly brokers: readonly KafkaBroker[]
+  /** How long the cluster takes to notice that a broker was killed. The broker can't register again sooner. */
+  readonly sessionTimeoutMs: number
+  close(): Promise<void>
+}
+
+/** Needs `provide('java')`. Resolves when every broker responds. */
+export async function startKafkaSource(options: KafkaSourceOptions): Promise<KafkaSource> {
+  const isKraft = options.version === '4.4'
+  const jars = isKraft ? kafkaLibraries : await jarsOf('oldest-kafka')
+  const jvm = [...SMALL_JVM, '-cp', path.join(jars, '*')]
+  const controllerPort = await freePorts(options.brokers + 1)
+  const configure = async (name: string, lines: readonly string[]): Promise<string> => {
+    const directory = path.join(options.directory, name)
+    const [file, data] = [propertiesIn(directory), path.join(directory, 'data')]
+    mkdirSync(directory, { recursive: true })
+    writeFileSync(file, [`log.dirs=${data}`, `dataDir=${data}`, ...lines, ''].join('\n'))
+    if (isKraft && !existsSync(data)) {
+      await runOk('java', [
+        ...jvm,
+        'kafka.tools.StorageTool',
+        'format',
+        '-t',
+        CLUSTER_ID,
+        '-c',
+        file,
+      ])
+    }
+    return directory
+  }
+  const common = commonSettings(options, controllerPort)
+  const brokers: KafkaBroker[] = []
+  for (let id = 0; id < options.brokers; id++) {
+    const port = controllerPort + 1 + id
+    const listeners = [`PLAINTEXT://127.0.0.1:${port}`, ...(options.moreListeners ?? [])]
+    const role = isKraft ? ['process.roles=broker', `node.id=${id}`] : [`broker.id=${id}`]
+    const lines = [...common, ...role, `listeners=${listeners.join(',')}`]
+    brokers.push(new KafkaBroker(await configure(`broker-${id}`, lines), port, jvm))
+  }
+  const [main, lines] = isKraft
+    ? ['kafka.Kafka', [...common, ...controllerSettings(controllerPort)]]
+    : ['org.apache.zookeeper.server.ZooKeeperServerMain', zooKeeperSettings(controllerPort)]
+  const controller = startJava([...jvm, main], await configure('controller', lines))
+  const killAll = (): void => {
+    controller.kill('SIGKILL')
+    for (const broker of brokers) broker.signal('SIGKILL')
+  }
+  process.once('exit', killAll)
+  await Promise.all(brokers.map((broker) => broker.start()))
+  return {
+    bootstrap: brokers.map(({ bootstrap }) => bootstrap).join(','),
+    brokers,
+    sessionTimeoutMs: SESSION_TIMEOUT_MS,
+    close: async () => {
+      process.off('exit', killAll)
+      killAll()
+      await Promise.all([ended(controller), ...brokers.map((broker) => broker.kill())])
+    },
+  }
+}
+
+const propertiesIn = (directory: string): string => path.join(directory, 'server.properties')
+
+function startJava(args: readonly string[], directory: string): ChildProcess {
+  const out = openSync(path.join(directory, 'server.out'), 'a')
+  const child = spawn('java', [...args, propertiesIn(directory)], { stdio: ['ignore', out, out] })
+  closeSync(out)
+  return child
+}
+
+function commonSettings(options: KafkaSourceOptions, controllerPort: number): string[] {
+  const protocols = SECURITY_PROTOCOLS.map((name) => `${name}:${name}`)
+  const kraft = [
+    `controller.quorum.voters=${CONTROLLER_ID}@127.0.0.1:${controllerPort}`,
+    'controller.listener.names=CONTROLLER',
+    `listener.security.protocol.map=CONTROLLER:PLAINTEXT,${protocols.join(',')}`,
+    `broker.session.timeout.ms=${SESSION_TIMEOUT_MS}`,
+    'broker.heartbeat.interval.ms=500',
+  ]
+  const zooKeeper = [
+    `zookeeper.connect=127.0.0.1:${controllerPort}`,
+    'zookeeper.connection.timeout.ms=60000',
+    `zookeeper.session.timeout.ms=${SESSION_TIMEOUT_MS}`,
+  ]
+  return [
+    ...(options.version === '4.4' ? kraft : zooKeeper),
+    ...['offsets.topic', 'transaction.state.log'].flatMap((topic) => [
+      `${topic}.replication.factor=${options.brokers}`,
+      `${topic}.num.partitions=3`,
+    ]),
+    'transaction.state.log.min.isr=1',
+    'group.initial.rebalance.delay.ms=0',
+    'log.cleaner.dedupe.buffer.size=8388608',
+    ...(options.settings ?? []),
+  ]
+}
+
+const controllerSettings = (port: number): string[] => [
+  'process.roles=controller',
+  `node.id=${CONTROLLER_ID}`,
+  `listeners=CONTROLLER://127.0.0.1:${port}`,
+]
+
+const zooKeeperSettings = (port: number): string[] => [
+  'clientPortAddress=127.0.0.1',
+  `clientPort=${port}`,
+  'tickTime=500',
+  'admin.enableServer=false',
+]
