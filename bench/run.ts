@@ -1,9 +1,10 @@
-// `npm run bench [workload…]`: how fast Chronik is compared with default Kafka and Kafka with fsync (flush.messages=1). Every system
+// `npm run bench [workload…]`: how fast Chronik is compared with Apache Kafka, in the standard workloads or those named. Every system
 // starts fresh on the same machine and disk, in turns, and is measured with the same clients; what the disk and loopback can do is
 // measured in between. Goes on where it was interrupted.
 //   --quick           only Chronik, against the limits of the machine, in under three minutes; detects regressions
-//   --systems LIST    of chronik,kafka-flush,kafka (default: these) and each with the suffix -secured: TLS, SASL and ACLs
-//   --rounds N (5)  --warmup N (10)  --seconds N (30)  --limit-seconds N (30)  --backlog MB (5000)
+//   --systems LIST    of chronik,kafka (default), kafka-flush (with fsync), each with the suffix -secured (TLS, SASL and ACLs),
+//                     and release (Chronik's latest)
+//   --rounds N (3)  --warmup N (5)  --seconds N (8)  --limit-seconds N (1)  --backlog MB (1000)
 //   --out DIRECTORY   of the results (docs/benchmarks)    --report    only regenerates the report
 //   --directory D     where data go: the disk that is measured     --port P     the first of the 120 ports that the servers use
 
@@ -27,7 +28,7 @@ import { type Limits, Results, type Round } from './results.ts'
 import { Stage } from './stage.ts'
 import { isSecured, isSystem, type SystemName } from './systems/systems.ts'
 import type { Workload } from './workloads/workload.ts'
-import { workloads } from './workloads/workloads.ts'
+import { STANDARD_WORKLOADS, workloads } from './workloads/workloads.ts'
 
 const { values: given, positionals } = commandLine(import.meta.filename, {
   allowPositionals: true,
@@ -46,18 +47,18 @@ const { values: given, positionals } = commandLine(import.meta.filename, {
   },
 })
 
-const LOOPBACK_SECONDS = 2
+const LOOPBACK_SECONDS = 1
 
 const directory = mkdtempSync(path.join(given.directory ?? tmpdir(), 'chronik-bench-'))
 const usual = given.quick
   ? { systems: 'chronik', rounds: 1, warmup: 2, seconds: 5, limit: 2, backlog: 500 }
   : {
-      systems: 'chronik,kafka-flush,kafka',
-      rounds: 5,
-      warmup: 10,
-      seconds: 30,
-      limit: 30,
-      backlog: 5000,
+      systems: 'chronik,kafka',
+      rounds: 3,
+      warmup: 5,
+      seconds: 8,
+      limit: 1,
+      backlog: 1000,
     }
 const limitSeconds = Number(given['limit-seconds'] ?? usual.limit)
 const circumstances = {
@@ -74,7 +75,7 @@ function chosenSystems(): SystemName[] {
   })
 }
 
-/** Those that were asked for, or all; `--quick` takes those of one node that it has time for. */
+/** Those that were asked for, or the standard ones; `--quick` takes those of one node that it has time for. */
 function chosenWorkloads(): readonly Workload[] {
   const unknown = positionals.find((name) => !workloads.some((one) => one.name === name))
   if (unknown !== undefined) {
@@ -82,7 +83,9 @@ function chosenWorkloads(): readonly Workload[] {
     throw new Error(`${unknown}: there is no such workload; there are ${names}`)
   }
   if (positionals.length > 0) return workloads.filter(({ name }) => positionals.includes(name))
-  return given.quick ? workloads.filter(({ quick }) => quick === true) : workloads
+  return workloads.filter(({ name, quick }) =>
+    given.quick ? quick === true : STANDARD_WORKLOADS.includes(name),
+  )
 }
 
 async function measureLimits(): Promise<Limits> {

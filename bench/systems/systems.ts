@@ -1,7 +1,9 @@
-// What is compared: Chronik, Apache Kafka as it comes, and Apache Kafka as durable as Chronik is.
+// What is compared: Chronik, its latest release, default Apache Kafka, and Apache Kafka with fsync.
 
 import { ClusterProcesses } from '../../src/chaos/processes/nodes.ts'
 import { kafkaJvm } from '../../verify/processes/kafka-server.ts'
+import { releasedBuild } from '../../verify/released/checkout.ts'
+import { LATEST_RELEASE } from '../../verify/released/releases.ts'
 import { clusterSettings, KafkaProcesses } from './kafka-processes.ts'
 import { certificateIn, securedPort, securedSettings } from './secured.ts'
 
@@ -63,6 +65,11 @@ export const systems = {
     title: 'Chronik',
     configuration: ['default configuration; every record is fsynced before it is acknowledged'],
     make: (place) => new ClusterProcesses(place),
+  },
+  release: {
+    title: `Chronik ${LATEST_RELEASE.version}`,
+    configuration: ['the latest release, in its default configuration'],
+    make: (place) => new ClusterProcesses({ ...place, checkout: releasedBuild(LATEST_RELEASE) }),
   },
   'kafka-flush': {
     title: 'Kafka with fsync',

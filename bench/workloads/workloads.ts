@@ -5,6 +5,7 @@ import { crowd } from './crowd.ts'
 import { failing } from './failing.ts'
 import { flatOut } from './flat-out.ts'
 import { queue, transactions } from './java-programs.ts'
+import { keyed } from './keyed.ts'
 import { oneByOne } from './one-by-one.ts'
 import { openLoop } from './open-loop.ts'
 import { openTransactions } from './open-transactions.ts'
@@ -21,6 +22,7 @@ const onNodes = (nodes: Nodes): Workload[] => [
 ]
 
 export const workloads: readonly Workload[] = [
+  ...keyed,
   ...onNodes(1),
   ...reading,
   ...onNodes(3),
@@ -31,4 +33,20 @@ export const workloads: readonly Workload[] = [
   churn,
   queue,
   openTransactions,
+]
+
+/** What `npm run bench` measures by default, within an hour on two cores. The other workloads run when they are named. */
+export const STANDARD_WORKLOADS: readonly string[] = [
+  'keyed-100',
+  'keyed-1000',
+  'w1-16k',
+  'w1-1m',
+  'w5',
+  'w6-cold',
+  'w7-w1-1m',
+  'w7-w5',
+  'w7-w3-one',
+  'w8-start',
+  'w9-leader',
+  'w9-cold',
 ]

@@ -22,6 +22,7 @@ export interface ProcessesOptions {
   readonly settings?: readonly string[]
   /** See ServerOptions. */
   readonly program?: readonly [program: string, ...args: string[]]
+  readonly checkout?: string
 }
 
 /** What stands between clients and nodes, on the `tapPort` of each node. */
@@ -164,6 +165,7 @@ export class ClusterProcesses {
       directory: this.#directoryOf(id),
       port: this.kafkaPort(id),
       nodeId: id,
+      checkout: this.#options.checkout,
       httpPort: this.httpPort(id),
       ...(program === undefined ? {} : { program }),
       settings: [

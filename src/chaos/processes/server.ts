@@ -40,6 +40,8 @@ export interface ServerOptions {
   readonly httpPort?: number
   /** What runs `chronik`; the arguments of its command come after these. Default: this checkout's. */
   readonly program?: readonly [program: string, ...args: string[]]
+  /** Without `program`: the checkout whose `bin/chronik` runs. Default: this one. */
+  readonly checkout?: string | undefined
 }
 
 export abstract class ProcessServer {
@@ -159,7 +161,8 @@ export class ChronikServer extends ProcessServer implements Server {
     }
     // Another program can take its place, such as the `chronik` of an installed package.
     // It is told apart from a setting of the node, which would refuse a variable of this name.
-    const { CHRONIK_BIN: program = path.join(packageRoot(), 'bin/chronik'), ...env } = process.env
+    const { checkout = packageRoot() } = this.options
+    const { CHRONIK_BIN: program = path.join(checkout, 'bin/chronik'), ...env } = process.env
     return this.launch(program, args, env)
   }
 

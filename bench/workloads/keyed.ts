@@ -1,0 +1,60 @@
+// What most services do: keyed records at a steady rate. Keys spread the records over all partitions, so a batch holds one or a few,
+// and the cost is that of the append rather than of the byte.
+
+import { spawn } from 'node:child_process'
+import { createInterface } from 'node:readline'
+import { ended } from '../../src/chaos/processes/process.ts'
+import { compiledJava } from '../clients/compiled.ts'
+import type { Figures } from '../figures.ts'
+import type { Stage } from '../stage.ts'
+import type { Workload } from './workload.ts'
+
+const TOPIC = 'bench'
+const RECORDS_PER_SECOND = [2000, 10_000]
+/** Compilers warm up by the number of calls, and these rates are low. */
+const WARMUP_FACTOR = 3
+const TIMEOUT_MS = 600_000
+
+export const keyed: readonly Workload[] = [100, 1000].map((partitions) => ({
+  name: `keyed-${partitions}`,
+  what: `${partitions.toLocaleString('en')} partitions, keyed 1 KB records at 2,000 and then 10,000 records/s, Java's clients on their defaults; end-to-end latency`,
+  nodes: 3,
+  headline: 'serverCpuUsPerRecord',
+  run: (stage) => runKeyed(stage, partitions),
+}))
+
+async function runKeyed(stage: Stage, partitions: number): Promise<Figures> {
+  const classPath = await compiledJava()
+  await stage.open()
+  await stage.createTopic(TOPIC, partitions)
+  const { warmupSeconds, seconds } = stage.options
+  const numbers = [WARMUP_FACTOR * warmupSeconds, seconds, ...RECORDS_PER_SECOND].map(String)
+  const args = ['-Xmx512M', '-cp', classPath, 'Keyed', stage.bootstrap, TOPIC, ...numbers]
+  const client = spawn('java', args, { stdio: ['ignore', 'pipe', 'inherit'], timeout: TIMEOUT_MS })
+  const lines = createInterface({ input: client.stdout })[Symbol.asyncIterator]()
+  const lineStarting = async (start: string): Promise<string> => {
+    for (let line = await lines.next(); line.done !== true; line = await lines.next()) {
+      if (line.value.startsWith(start)) return line.value
+      console.error(line.value)
+    }
+    throw new Error('the client of the keyed workload exited early')
+  }
+  const measureRate = async () => {
+    await lineStarting('measuring')
+    const { result, costs } = await stage.measured(() => lineStarting('{'))
+    const measured = JSON.parse(result) as Record<'p50Ms' | 'p99Ms' | 'records', number>
+    return { ...measured, ...costs, cpuUs: (costs.serverCpuSeconds * 1e6) / measured.records }
+  }
+  const low = await measureRate()
+  const high = await measureRate()
+  await ended(client)
+  return {
+    serverCpuUsPerRecord: low.cpuUs,
+    p50Ms: low.p50Ms,
+    p99Ms: low.p99Ms,
+    higherRateCpuUsPerRecord: high.cpuUs,
+    higherRateP50Ms: high.p50Ms,
+    higherRateP99Ms: high.p99Ms,
+    peakMegabytes: high.peakMegabytes,
+  }
+}
