@@ -6,9 +6,9 @@ import { wholeNumber, parseAddresses } from '../base/given-values.ts'
 import { nearest } from '../base/nearest.ts'
 import { thisProgram } from '../env/node/this-program.ts'
 import { loadClientNames, loadClients, type LoadClientName } from './clients/load-clients.ts'
-import { PORTS } from './processes/nodes.ts'
+import { NODES_MAX, PORTS } from './processes/nodes.ts'
 import type { ChaosOptions } from './options.ts'
-import type { Scenario } from './scenario.ts'
+import { EXTRA_NODES, type Scenario } from './scenario.ts'
 import { scenarios } from './scenarios.ts'
 import { load } from './scenarios/load.ts'
 
@@ -48,6 +48,7 @@ export async function optionsOf(name: string | undefined, given: ChaosArguments)
   if (replicas > nodes && given.bootstrap === undefined) {
     throw usage(`--replicas: ${nodes} nodes can't hold ${replicas} replicas of a partition`)
   }
+  if (scenario.founders !== undefined) checkScalable(scenario, { nodes, replicas })
   if (given.acks !== 'all' && given.acks !== '1')
     throw usage(`--acks: ${given.acks} is not all or 1`)
   const client = await clientOf(given.client)
@@ -89,12 +90,31 @@ function scenarioOf(name: string | undefined, given: ChaosArguments): Scenario {
       `${scenario.name} permanently destroys a cluster, so it starts its own: omit --bootstrap`,
     )
   }
+  if (scenario?.founders !== undefined && given.bootstrap !== undefined) {
+    throw usage(
+      `${scenario.name} needs a cluster whose size it controls, so it starts its own: omit --bootstrap`,
+    )
+  }
   if (scenario !== undefined) return scenario
   const names = scenarios.map((known) => known.name)
   if (name === undefined) throw usage(`which scenario? Choose one of ${names.join(', ')}`)
   const near = nearest(name, names)
   const hint = near === undefined ? `choose one of ${names.join(', ')}` : `did you mean ${near}?`
   throw usage(`there is no scenario "${name}"; ${hint}`)
+}
+
+function checkScalable(
+  { name }: Scenario,
+  { nodes, replicas }: Pick<Asked, 'nodes' | 'replicas'>,
+): void {
+  if (nodes + EXTRA_NODES > NODES_MAX) {
+    throw usage(
+      `--nodes: ${name} uses ${EXTRA_NODES} more nodes, and a run has at most ${NODES_MAX}; give 3 or 5`,
+    )
+  }
+  if (replicas < 3) {
+    throw usage(`--replicas: ${name} kills nodes while replicas move; give at least 3`)
+  }
 }
 
 function timed(scenario: Scenario, { minutes }: ChaosArguments): Scenario {

@@ -11,6 +11,8 @@ import type { Recorder } from './history/recorder.ts'
 import { GivenCluster } from './given-cluster.ts'
 import type { ChaosOptions } from './options.ts'
 import { OwnCluster, type OwnClusterOptions } from './own-cluster.ts'
+import { scalingSettings } from './scaling/settings.ts'
+import { EXTRA_NODES } from './scenario.ts'
 import { fittingBytes } from './small-disk.ts'
 import type { Stopping } from './stopping.ts'
 import { kafkaAddresses, type ChaosCluster } from './subject.ts'
@@ -37,9 +39,17 @@ export class Opening {
     this.#stopping = stopping
   }
 
-  /** The first; others take its place where it is destroyed. */
-  get subject(): ChaosCluster | undefined {
-    return this.#subjects[0]
+  /** The greatest size of the first cluster; undefined: it was not found. */
+  get nodesMax(): number | undefined {
+    const { scenario, nodes } = this.#options
+    return scenario.founders === undefined ? this.#subjects[0]?.ids.length : nodes + EXTRA_NODES
+  }
+
+  /** For a client that lasts the whole run, and may outlive the present nodes. */
+  bootstrapOf(subject: ChaosCluster): string {
+    const { scenario, nodes } = this.#options
+    const isScaled = subject instanceof OwnCluster && scenario.founders !== undefined
+    return isScaled ? subject.bootstrapFor(nodes + EXTRA_NODES) : kafkaAddresses(subject)
   }
 
   /** Of each cluster, in their order. */
@@ -103,10 +113,14 @@ export class Opening {
     const cluster = new OwnCluster({
       ...this.#options,
       ...place,
+      nodes: scenario.founders?.(place.nodes) ?? place.nodes,
       proxied: scenario.proxied === true,
       smallDisks: scenario.smallDisks,
       recordsBytes: this.#recordBytes * this.#records,
-      settings: scenario.backedUp === true ? storeSettings(this.#options) : [],
+      settings: [
+        ...(scenario.backedUp === true ? storeSettings(this.#options) : []),
+        ...(scenario.founders === undefined ? [] : scalingSettings(this.#options)),
+      ],
     })
     this.#subjects.push(cluster)
     await this.#stopping.before(cluster.open())
@@ -114,7 +128,8 @@ export class Opening {
   }
 
   async #makeTopic(subject: ChaosCluster): Promise<void> {
-    const { topic: name, partitions, replicas: replicationFactor, scenario } = this.#options
+    const { topic: name, partitions, replicas, nodes, scenario } = this.#options
+    const replicationFactor = Math.min(replicas, scenario.founders?.(nodes) ?? Infinity)
     const configs = scenario.backedUp === true ? configsOfTopic(this.#options) : {}
     const topic = { name, partitions, replicationFactor, configs }
     await withClusterAt(this.#env, kafkaAddresses(subject), (cluster) =>
@@ -141,7 +156,7 @@ export class Opening {
     return new Driver(
       {
         client: { ...client, ...kept },
-        bootstrap: kafkaAddresses(subject),
+        bootstrap: this.bootstrapOf(subject),
         topic,
         partitions,
         name: `${name}-${this.#drivers.length + 1}`,

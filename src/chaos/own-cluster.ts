@@ -73,6 +73,19 @@ export class OwnCluster implements ChaosCluster {
     }
   }
 
+  /** As in ClusterProcesses. */
+  join(): Promise<number> {
+    return this.#cluster.join()
+  }
+
+  retire(node: number): Promise<void> {
+    return this.#cluster.retire(node)
+  }
+
+  bootstrapFor(nodes: number): string {
+    return this.#cluster.bootstrapFor(nodes)
+  }
+
   async break(node: number, how: BreakageName): Promise<number> {
     const struckMs = nowMs()
     await this.#break(node, how)

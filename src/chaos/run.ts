@@ -15,10 +15,12 @@ import { findingsOf, machineNow } from './findings.ts'
 import { Journal } from './journal.ts'
 import { Opening } from './opening.ts'
 import type { ChaosOptions } from './options.ts'
+import { OwnCluster } from './own-cluster.ts'
 import { Pipeline, PipelineStalled } from './pipeline/pipeline.ts'
 import { Progressing } from './progressing.ts'
 import { readBack, type LastReading } from './read-back.ts'
 import type { Findings, LiveView, ChaosEnd } from './report-data.ts'
+import { Operator } from './scaling/operator.ts'
 import { NotRecovered, Stage, type StageParts } from './stage.ts'
 import { Stopped, Stopping } from './stopping.ts'
 import { kafkaAddresses } from './subject.ts'
@@ -67,7 +69,7 @@ export class ChaosRun {
     return findingsOf({
       options: this.#options,
       machine,
-      nodes: this.#opening.subject?.ids.length,
+      nodes: this.#opening.nodesMax,
       startedMs: this.#startedMs,
       endedMs,
       rounds: this.#rounds,
@@ -134,10 +136,11 @@ export class ChaosRun {
     const open = await this.#opening.open(this.#recorder)
     const { topic, partitions, seed } = this.#options
     const [env, recorder] = [this.#env, this.#recorder]
-    const where = { bootstrap: kafkaAddresses(open.subject), topic, partitions }
+    const [options, view, stopping] = [this.#options, this.#view, this.#stopping]
+    const { subject, monitor } = open
+    const where = { bootstrap: this.#opening.bootstrapOf(subject), topic, partitions }
     this.#tail = new Tail(env, recorder, where)
     if (this.#options.scenario.transactional === true) {
-      const [options, view, stopping] = [this.#options, this.#view, this.#stopping]
       this.#pipeline = new Pipeline({ env, options, bootstrap: where.bootstrap, view, stopping })
     }
     let believers = 0
@@ -146,6 +149,10 @@ export class ChaosRun {
       load: undefined,
       drivers: this.#opening.drivers,
       disaster: undefined,
+      operator:
+        subject instanceof OwnCluster
+          ? new Operator({ env, options, subject, monitor, journal: this.#journal, view, stopping })
+          : undefined,
       pipeline: this.#pipeline,
       readEverything: () => recordReading(env, recorder, where),
       believe: (node, led) => {

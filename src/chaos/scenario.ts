@@ -3,6 +3,9 @@
 
 import type { Stage } from './stage.ts'
 
+/** A scenario that scales its cluster has up to so many nodes more than `--nodes`. */
+export const EXTRA_NODES = 2
+
 export interface Scenario {
   readonly name: string
   /** One sentence with its full stop. */
@@ -19,6 +22,8 @@ export interface Scenario {
   readonly backedUp?: boolean
   /** A transactional pipeline copies the load to another topic (`stage.pipeline`). */
   readonly transactional?: boolean
+  /** It scales its cluster (`stage.operator`), which starts with so many nodes, given `--nodes`. */
+  readonly founders?: (nodes: number) => number
   /** Each node has a small disk of its own, which can be filled. */
   readonly smallDisks?: true | 'if possible'
   /** Of each record's value. Default: 200. */

@@ -6,12 +6,15 @@ import { corruption } from './scenarios/corruption.ts'
 import { disaster } from './scenarios/disaster.ts'
 import { diskFull } from './scenarios/disk-full.ts'
 import { exactlyOnce } from './scenarios/exactly-once.ts'
+import { grow } from './scenarios/grow.ts'
 import { leaderKill } from './scenarios/leader-kill.ts'
 import { mixed } from './scenarios/mixed.ts'
 import { networkSplit } from './scenarios/partition.ts'
 import { pause } from './scenarios/pause.ts'
+import { reassign } from './scenarios/reassign.ts'
 import { restartStorm } from './scenarios/restart-storm.ts'
 import { rolling } from './scenarios/rolling.ts'
+import { shrink } from './scenarios/shrink.ts'
 import { simultaneous } from './scenarios/simultaneous.ts'
 
 export const scenarios: readonly Scenario[] = [
@@ -26,5 +29,8 @@ export const scenarios: readonly Scenario[] = [
   restartStorm,
   disaster,
   exactlyOnce,
+  grow,
+  shrink,
+  reassign,
   mixed,
 ]

@@ -12,6 +12,7 @@ import type { Break, Journal } from './journal.ts'
 import type { Pipeline } from './pipeline/pipeline.ts'
 import type { LiveView, MetricSample } from './report-data.ts'
 import { enumerated } from './report/words.ts'
+import type { Operator } from './scaling/operator.ts'
 import { scrape } from './scrape.ts'
 import type { Stopping } from './stopping.ts'
 import type { ChaosCluster } from './subject.ts'
@@ -36,6 +37,8 @@ export interface StageParts {
   readonly stopping: Stopping
   /** Of scenarios that are backed up. */
   disaster: Disaster | undefined
+  /** Of scenarios that scale their cluster. */
+  readonly operator: Operator | undefined
   /** Of transactional scenarios. */
   readonly pipeline: Pipeline | undefined
   readonly readEverything: () => Promise<void>
@@ -121,6 +124,12 @@ export class Stage {
     const { pipeline } = this.#parts
     if (pipeline === undefined) throw new Error('internal error: this scenario has no pipeline')
     return pipeline
+  }
+
+  get operator(): Operator {
+    const { operator } = this.#parts
+    if (operator === undefined) throw new Error('internal error: this cluster cannot be scaled')
+    return operator
   }
 
   get hasSmallDisks(): boolean {

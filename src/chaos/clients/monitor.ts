@@ -53,7 +53,12 @@ export class Monitor {
     this.#askEveryMs = options.askEveryMs ?? ASK_EVERY_MS
     this.#nodes = options.nodes
     this.#isRunning = options.isRunning
-    for (const [node, at] of options.nodes) this.#loops.push(this.#watch(node, at))
+    for (const node of options.nodes.keys()) this.watch(node)
+  }
+
+  /** Asks one of `nodes` for as long as it is among them. To be called for a node that has joined. */
+  watch(node: number): void {
+    this.#loops.push(this.#watch(node, this.#nodes.get(node)!))
   }
 
   /** All changes so far, oldest first. */
@@ -132,7 +137,7 @@ export class Monitor {
 
   async #watch(node: number, at: NetAddress): Promise<void> {
     let connection: BrokerConnection | undefined
-    while (!this.#closed) {
+    while (!this.#closed && this.#nodes.has(node)) {
       if (!this.#isRunning(node)) {
         connection?.close()
         connection = undefined

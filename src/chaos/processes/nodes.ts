@@ -37,10 +37,13 @@ const RAFT_AT = 10
 const HTTP_AT = 20
 const LINKS_AT = 40
 const TAPS_AT = 100
-const NODES_MAX = 7
+export const NODES_MAX = 7
 
 export class ClusterProcesses {
-  readonly ids: readonly number[]
+  #ids: readonly number[] = []
+  readonly #founders: readonly number[]
+  /** Which ports each node has or had, from 1 on. A node that joins takes those of a retired one. */
+  readonly #slots = new Map<number, number>()
   readonly #options: ProcessesOptions
   readonly #servers = new Map<number, ChronikServer>()
   readonly #starting = new Map<number, Promise<number>>()
@@ -49,18 +52,14 @@ export class ClusterProcesses {
   readonly #configured = new Map<number, readonly string[]>()
   readonly links: Links | undefined
   /** Where each node itself listens to clients, whatever stands before it. */
-  readonly kafka: ReadonlyMap<number, NetAddress>
-  readonly http: ReadonlyMap<number, NetAddress>
+  readonly kafka = new Map<number, NetAddress>()
+  readonly http = new Map<number, NetAddress>()
   readonly #taps: ClientTaps | undefined
 
   constructor(options: ProcessesOptions) {
-    if (options.nodes < 1 || options.nodes > NODES_MAX) throw new Error('1 to 7 nodes')
+    if (options.nodes < 1) throw new Error('a cluster needs a node')
     this.#options = options
-    const { firstId = 1 } = options
-    this.ids = Array.from({ length: options.nodes }, (_, i) => firstId + i)
-    const at = (port: number): NetAddress => ({ host: '127.0.0.1', port })
-    this.kafka = new Map(this.ids.map((id) => [id, at(this.kafkaPort(id))]))
-    this.http = new Map(this.ids.map((id) => [id, at(this.httpPort(id))]))
+    this.#founders = Array.from({ length: options.nodes }, () => this.#add())
     mkdirSync(options.directory, { recursive: true })
     process.once('exit', this.#killAll)
     if (options.proxied === true) {
@@ -72,9 +71,50 @@ export class ClusterProcesses {
     this.#taps = options.taps?.(this)
   }
 
+  /** Ascending. */
+  get ids(): readonly number[] {
+    return this.#ids
+  }
+
+  /** Gives the next id its ports. */
+  #add(): number {
+    const { firstId = 1 } = this.#options
+    if (this.#ids.length === NODES_MAX) throw new Error(`there are ports for ${NODES_MAX} nodes`)
+    const id = firstId + this.#slots.size
+    const taken = new Set(this.#ids.map((other) => this.#slots.get(other)))
+    let slot = 1
+    while (taken.has(slot)) slot++
+    this.#slots.set(id, slot)
+    this.#ids = [...this.#ids, id]
+    this.kafka.set(id, { host: '127.0.0.1', port: this.kafkaPort(id) })
+    this.http.set(id, { host: '127.0.0.1', port: this.httpPort(id) })
+    return id
+  }
+
+  /** Starts one more node with `--join`, and resolves with its id when it responds. It has neither links nor a tap. */
+  async join(): Promise<number> {
+    const id = this.#add()
+    await this.start(id)
+    return id
+  }
+
+  /** Stops a node that the cluster has removed, and frees its ports. */
+  async retire(id: number): Promise<void> {
+    await this.stop(id)
+    this.#ids = this.#ids.filter((other) => other !== id)
+    this.kafka.delete(id)
+    this.http.delete(id)
+  }
+
+  /** Every Kafka address that is in use while the cluster has at most so many nodes. */
+  bootstrapFor(nodes: number): string {
+    const { portBase } = this.#options
+    return Array.from({ length: nodes }, (_, i) => `127.0.0.1:${portBase + 1 + i}`).join(',')
+  }
+
   #portAt(from: number, id: number): number {
     const { portBase, firstId = 1 } = this.#options
-    return portBase + from + 1 + id - firstId
+    return portBase + from + (this.#slots.get(id) ?? 1 + id - firstId)
   }
 
   kafkaPort(id: number): number {
@@ -157,7 +197,8 @@ export class ClusterProcesses {
   #makeServer(id: number, direct: boolean): ChronikServer {
     const { settings = [] } = this.#options
     const program = this.#installed.get(id) ?? this.#options.program
-    const peers = this.ids.map((to) => {
+    const seeds = this.ids.filter((to) => to !== id).map((to) => `127.0.0.1:${this.raftPort(to)}`)
+    const peers = this.#founders.map((to) => {
       const port = direct ? this.raftPort(to) : (this.links?.portOf(id, to) ?? this.raftPort(to))
       return `${to}@127.0.0.1:${port}`
     })
@@ -171,8 +212,7 @@ export class ClusterProcesses {
       settings: [
         '--raft',
         `127.0.0.1:${this.raftPort(id)}`,
-        '--peers',
-        peers.join(','),
+        ...(this.#founders.includes(id) ? ['--peers', peers.join()] : ['--join', seeds.join()]),
         ...(this.#taps === undefined
           ? []
           : ['--advertised-kafka', `127.0.0.1:${this.tapPort(id)}`]),

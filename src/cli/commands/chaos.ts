@@ -35,9 +35,9 @@ export function command(): Command {
       'Starts a local cluster, injects faults while writing to it, reads everything back, and reports whether anything was lost.',
     )
     .argument('[scenario]', 'the faults to inject; see the list below')
-    .option('--nodes <count>', '3, 5 or 7', '3')
+    .option('--nodes <count>', '3, 5 or 7; grow, shrink and reassign use up to two more', '3')
     .option('--partitions <count>', 'number of partitions of the test topic', '6')
-    .option('--replicas <count>', 'replication factor (default: the number of nodes)')
+    .option('--replicas <count>', 'replication factor (default: --nodes)')
     .option('--acks <acks>', 'all or 1', 'all')
     .option('--client <name>', 'the producer: chronik, kcat, librdkafka or java', 'chronik')
     .option('--repeat <count>', 'run the scenario this many times on the same cluster', '1')

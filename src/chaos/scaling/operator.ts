@@ -1,0 +1,115 @@
+// Scales the cluster of a run as an operator would: it starts nodes with `--join`, and runs the commands of docs/scaling.md.
+
+import path from 'node:path'
+import { hostPort } from '../../base/hosts.ts'
+import { listReassignments, reassignPartitions } from '../../client/admin-reassignments.ts'
+import type { ClientEnv } from '../../client/client-env.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { withClusterAt } from '../clients/addresses.ts'
+import { nowMs } from '../clients/load.ts'
+import type { ChaosOptions } from '../options.ts'
+import type { OwnCluster } from '../own-cluster.ts'
+import { CommandProcess } from '../processes/command-process.ts'
+import { count } from '../report/words.ts'
+import { NotRecovered, type StageParts } from '../stage.ts'
+import { kafkaAddresses } from '../subject.ts'
+
+const WAIT = ['--wait-seconds', '120']
+
+export interface OperatorParts extends Pick<
+  StageParts,
+  'monitor' | 'journal' | 'view' | 'stopping'
+> {
+  readonly env: ClientEnv
+  readonly options: ChaosOptions
+  readonly subject: OwnCluster
+}
+
+export class Operator {
+  readonly options: ChaosOptions
+  readonly #parts: OperatorParts
+  #leaving: number | undefined
+
+  constructor(parts: OperatorParts) {
+    this.options = parts.options
+    this.#parts = parts
+  }
+
+  /** Resolves when the cluster has at least so many nodes, and the new ones serve clients. */
+  async growTo(size: number): Promise<void> {
+    const { subject, monitor, view, stopping } = this.#parts
+    while (subject.ids.length < size) {
+      stopping.check()
+      const node = await subject.join()
+      monitor.watch(node)
+      view.note(`node ${node} joined`)
+    }
+  }
+
+  /** Runs `meanwhile` once the removal has begun. An interrupted run finishes the removal too, so that it knows its nodes. */
+  async remove(node: number, meanwhile?: () => Promise<void>): Promise<void> {
+    const { subject, journal, view, stopping } = this.#parts
+    const remove = ['remove', String(node), '--yes']
+    stopping.check()
+    this.#leaving = node
+    await this.#cluster(...remove, '--no-wait')
+    try {
+      await meanwhile?.()
+    } finally {
+      await this.#cluster(...remove, ...WAIT)
+      await subject.retire(node)
+      for (const fault of journal.open) if (fault.node === node) fault.toMs = nowMs()
+      view.note(`node ${node} removed`)
+    }
+  }
+
+  beginReplicationFactor(factor: number): Promise<void> {
+    const { subject } = this.#parts
+    return this.#run([
+      ...['topic', 'alter', this.options.topic, '--replication-factor', String(factor)],
+      ...['--no-wait', '--bootstrap', kafkaAddresses(subject, this.#serving)],
+    ])
+  }
+
+  beginBalance(): Promise<void> {
+    return this.#cluster('balance', '--execute', '--no-wait')
+  }
+
+  /** `targets`: the replicas of each partition. */
+  beginReassignment(targets: readonly (readonly number[])[]): Promise<void> {
+    const moves = targets.map((replicas, partition) => ({ partition, replicas }))
+    return this.#withClient((client) => reassignPartitions(client, this.options.topic, moves))
+  }
+
+  /** Shows how many moves the next fault will meet. */
+  async noteMoves(): Promise<void> {
+    const moving = (await this.#withClient(listReassignments)).get(this.options.topic) ?? []
+    this.#parts.view.note(`${count(moving.length, 'partition')} moving`)
+  }
+
+  finishMoves(): Promise<void> {
+    return this.#cluster('reassignments', '--wait', ...WAIT)
+  }
+
+  get #serving(): number[] {
+    return this.#parts.subject.running.filter((node) => node !== this.#leaving)
+  }
+
+  #withClient<T>(use: (client: Cluster) => Promise<T>): Promise<T> {
+    const { env, subject } = this.#parts
+    return withClusterAt(env, kafkaAddresses(subject, this.#serving), use)
+  }
+
+  #cluster(...args: readonly string[]): Promise<void> {
+    const addresses = this.#serving.flatMap((node) => this.#parts.subject.http.get(node) ?? [])
+    if (addresses.length === 0) throw new NotRecovered('No node is running.')
+    return this.#run(['cluster', ...args, '--http', addresses.map(hostPort).join()])
+  }
+
+  async #run(args: readonly string[]): Promise<void> {
+    const { program, directory } = this.options
+    const command = new CommandProcess([...program, ...args], path.join(directory, 'commands.out'))
+    const failure = await command.failure()
+    if (failure !== undefined) throw new NotRecovered(`"chronik ${args.join(' ')}" ${failure}`)
+  }
+}

@@ -1,0 +1,37 @@
+// A single node grows to `--nodes` nodes and then by two more, with a kill during each change.
+
+import { everythingAcknowledged, goesOn } from '../expectations.ts'
+import { finishDespiteKill } from '../scaling/faults.ts'
+import { EXTRA_NODES, type Scenario } from '../scenario.ts'
+import type { Stage } from '../stage.ts'
+
+export const grow: Scenario = {
+  name: 'grow',
+  what: 'Grows a single node into a cluster, adds two more nodes and balances, with kills while replicas move.',
+  founders: () => 1,
+  roundMs: 15_000,
+  async run(stage) {
+    const { operator } = stage
+    const { nodes, replicas } = operator.options
+    if (stage.ids.length > 1)
+      await stage.phase('back to one node', goesOn, () => shrinkToOne(stage))
+    await stage.phase('one node', everythingAcknowledged, () => stage.rest(1_000))
+    // A partition that still has one replica waits for the killed node.
+    await stage.phase(`growing to ${nodes} nodes`, everythingAcknowledged, async () => {
+      await operator.growTo(nodes)
+      await operator.beginReplicationFactor(replicas)
+      await finishDespiteKill(stage)
+    })
+    await stage.phase(`growing to ${nodes + EXTRA_NODES} nodes`, goesOn, async () => {
+      await operator.growTo(nodes + EXTRA_NODES)
+      await operator.beginBalance()
+      await finishDespiteKill(stage)
+    })
+  },
+}
+
+async function shrinkToOne(stage: Stage): Promise<void> {
+  await stage.operator.beginReplicationFactor(1)
+  await stage.operator.finishMoves()
+  for (const node of stage.shuffled().slice(1)) await stage.operator.remove(node)
+}

@@ -1,0 +1,32 @@
+// Every partition moves to random nodes, and a node is killed meanwhile. Then the same with targets that change on the way.
+
+import { everythingAcknowledged, goesOn } from '../expectations.ts'
+import { finishDespiteKill } from '../scaling/faults.ts'
+import { EXTRA_NODES, type Scenario } from '../scenario.ts'
+import type { Stage } from '../stage.ts'
+
+export const reassign: Scenario = {
+  name: 'reassign',
+  what: 'Moves every partition to random nodes, changes the targets of running moves, and kills nodes meanwhile.',
+  founders: (nodes) => nodes + EXTRA_NODES,
+  roundMs: 9_000,
+  async run(stage) {
+    await stage.phase('all nodes up', everythingAcknowledged, () => stage.rest(1_000))
+    await stage.phase('partitions moved', goesOn, async () => {
+      await beginRandomMoves(stage)
+      await finishDespiteKill(stage)
+    })
+    await stage.phase('targets changed', goesOn, async () => {
+      await beginRandomMoves(stage)
+      await stage.rest(stage.chance.between(0, 100))
+      await beginRandomMoves(stage)
+      await finishDespiteKill(stage)
+    })
+  },
+}
+
+function beginRandomMoves(stage: Stage): Promise<void> {
+  const { partitions, replicas } = stage.operator.options
+  const targets = Array.from({ length: partitions }, () => stage.shuffled().slice(0, replicas))
+  return stage.operator.beginReassignment(targets)
+}

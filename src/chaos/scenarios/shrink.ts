@@ -1,0 +1,30 @@
+// The two oldest nodes are removed, which leaves `--nodes` nodes. Two new ones join before each later round, so the founders are replaced.
+
+import { everythingAcknowledged, goesOn } from '../expectations.ts'
+import { killDuringMoves } from '../scaling/faults.ts'
+import { EXTRA_NODES, type Scenario } from '../scenario.ts'
+
+export const shrink: Scenario = {
+  name: 'shrink',
+  what: 'Removes a running node while another one is killed, then removes a dead node.',
+  founders: (nodes) => nodes + EXTRA_NODES,
+  roundMs: 10_000,
+  async run(stage) {
+    const { operator } = stage
+    await stage.phase('all nodes up', everythingAcknowledged, async () => {
+      await operator.growTo(operator.options.nodes + EXTRA_NODES)
+      await stage.rest(1_000)
+    })
+    await stage.phase('running node removed', goesOn, async () => {
+      const [oldest, ...others] = stage.ids
+      await operator.remove(oldest!, () => killDuringMoves(stage, others))
+      await stage.whole()
+    })
+    await stage.phase('dead node removed', goesOn, async () => {
+      const oldest = stage.ids[0]!
+      await stage.break('kill', oldest)
+      await operator.remove(oldest)
+      await stage.whole()
+    })
+  },
+}
