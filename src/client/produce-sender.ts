@@ -14,7 +14,11 @@ import type { ProducerOptions, TransactionBinding } from './producer-options.ts'
 
 export type SendOutcome =
   | { readonly kind: 'written'; readonly baseOffset: number; readonly logAppendTimeMs: number }
-  | (SendVerdict & { readonly kind: 'retry' } & { readonly message: string })
+  | (SendVerdict & { readonly kind: 'retry' } & {
+      readonly message: string
+      /** The response named another leader (KIP-951), so the batch needs no backoff. */
+      readonly isRedirected?: boolean
+    })
   | { readonly kind: 'sequence'; readonly message: string; readonly error: ErrorName }
   | {
       readonly kind: 'fail'
@@ -152,7 +156,11 @@ export class ProduceSender {
       }
     }
     for (const batch of batches) {
-      settle(batch, outcomeOf(batch, answers.get(`${batch.topic} ${batch.partition}`)))
+      const answered = answers.get(`${batch.topic} ${batch.partition}`)
+      const outcome = outcomeOf(batch, answered)
+      const leaderId = this.#cluster.leaderOf(batch.topic, batch.partition)?.node.id ?? node.id
+      const isRedirected = leaderId !== node.id && leaderId === answered?.currentLeader.leaderId
+      settle(batch, outcome.kind === 'retry' ? { ...outcome, isRedirected } : outcome)
     }
   }
 

@@ -269,7 +269,8 @@ export class Producer {
       case 'retry':
         batch.uncertain ||= outcome.uncertain
         batch.lastFault = outcome.message
-        this.#retry(queue, batch)
+        if (outcome.isRedirected === true) queue.requeue(batch, 0)
+        else this.#retry(queue, batch)
         if (outcome.refreshLeader) this.#placement.refresh(batch.topic)
         break
       case 'sequence':
