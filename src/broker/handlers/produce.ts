@@ -30,6 +30,7 @@ import {
 import type { Services } from '../services.ts'
 import { CurrentLeaders } from './current-leaders.ts'
 import { findPartition, type AskedPartition } from './find-partition.ts'
+import { ProduceHolds } from './produce-holds.ts'
 import { IMPLICIT_JOIN_SINCE, isTransactionalBatch, ProduceJoins } from './produce-joins.ts'
 import { SchemaIdChecks, schemaIdRefusal, validatesSchemaIds } from './produce-schema-ids.ts'
 import { localWaitMs, withTimeout } from './with-timeout.ts'
@@ -87,11 +88,13 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
     'sends the start offset of the batches that it restores in a Chronik-specific tagged field (10000).'
   readonly #services: Services
   readonly #quietLog: QuietLog
+  readonly #holds: ProduceHolds
   /** Nothing is waited for any more, and they are not answered yet. */
   #settled: ProduceOperation[] = []
 
   constructor(services: Services) {
     this.#services = services
+    this.#holds = new ProduceHolds(services)
     this.#quietLog = new QuietLog({ ...services.env, intervalMs: LOG_INTERVAL_MS })
   }
 
@@ -205,7 +208,7 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
       request,
       answerSoon: this.#answerSoon,
     })
-    operation.append(request, prepared)
+    operation.append(request, prepared, this.#holds)
     // The producer of acks=0 learns of an error by losing its connection.
     if (acks === 0 && operation.firstError !== undefined) {
       const message =
@@ -275,7 +278,7 @@ class ProduceOperation {
     return this.#waiting === 0
   }
 
-  append({ topicData }: Request, prepared: Prepared | undefined): void {
+  append({ topicData }: Request, prepared: Prepared | undefined, holds: ProduceHolds): void {
     this.#topics = topicData.map(({ name, topicId, partitionData }) => ({
       name,
       topicId,
@@ -286,11 +289,30 @@ class ProduceOperation {
         const of = { topic: name, topicId, index }
         const partition = findWritable(this.#services, this.#context, of, restoreAt >= 0)
         if (typeof partition === 'number') return this.#refused(of, partition, null)
-        return restoreAt < 0
-          ? this.#appendTo(partition, of, records, prepared)
-          : this.#restoreTo(partition, of, { records, at: restoreAt })
+        if (restoreAt >= 0) return this.#restoreTo(partition, of, { records, at: restoreAt })
+        if (!holds.mustHold(partition)) return this.#appendTo(partition, of, records, prepared)
+        return this.#hold(holds, partition, () => this.#appendTo(partition, of, records, prepared))
       }),
     }))
+  }
+
+  /** Returns a placeholder. The batch is appended even after a timeout, so that a producer's later batches can't overtake it. */
+  #hold(holds: ProduceHolds, partition: Partition, append: () => PartitionAnswer): PartitionAnswer {
+    const placeholder = refusal(partition.index, ErrorCode.REQUEST_TIMED_OUT, null)
+    if (this.#acks === -1) this.#awaitsFollowers = true
+    this.#waiting++
+    holds.hold(partition, () => {
+      try {
+        const answer = append()
+        for (const { partitionResponses: answers } of this.#topics) {
+          const at = answers.indexOf(placeholder)
+          if (at >= 0) answers[at] = answer
+        }
+      } finally {
+        if (this.#waiting > 0) this.#countDown()
+      }
+    })
+    return placeholder
   }
 
   #appendTo(
@@ -362,6 +384,10 @@ class ProduceOperation {
     // Clients take it for success, and tell no offset.
     else if (answer.baseOffset < 0) answer.errorCode = ErrorCode.DUPLICATE_SEQUENCE_NUMBER
     else answer.errorCode = ErrorCode.NONE
+    this.#countDown()
+  }
+
+  #countDown(): void {
     this.#waiting--
     if (this.#waiting > 0 || this.#complete === undefined) return
     if (this.#deadline !== undefined) this.#services.deadlines.cancel(this.#deadline)
@@ -406,7 +432,8 @@ class ProduceOperation {
   answer(): void {
     const complete = this.#complete
     this.#complete = undefined
-    complete?.(this.#acks === 0 ? NO_REPLY : this.response())
+    if (this.#acks !== 0) complete?.(this.response())
+    else complete?.(this.firstError === undefined ? NO_REPLY : CLOSE_CONNECTION)
   }
 
   response(): Response {

@@ -1,0 +1,75 @@
+// A moving partition takes no appends for a few commits, while it changes its voters or its leader. A producer that is refused then backs
+// off for 100 ms or more, so its batch waits here instead. Afterwards the batch is appended, or refused with the new leader (KIP-951).
+// Each partition has its own queue: the other partitions of a request are appended at once, and a producer's batches keep their order.
+
+import type { Partition } from '../../partition/partition.ts'
+import type { Services } from '../services.ts'
+
+/** A connection's responses are sent in order, so a held batch delays those of other partitions. */
+export const HOLD_MS_MAX = 100
+/** A partition whose pause outlasted a hold may have lost its majority. Its batches are refused at once for so long. */
+const REFUSE_MS = 5_000
+
+export class ProduceHolds {
+  readonly #services: Pick<Services, 'env' | 'controller' | 'deadlines'>
+  readonly #queues = new Map<Partition, (() => void)[]>()
+  readonly #refusesUntilMs = new WeakMap<Partition, number>()
+
+  constructor(services: Pick<Services, 'env' | 'controller' | 'deadlines'>) {
+    this.#services = services
+  }
+
+  /** Whether the partition's next batch must go to `hold`. */
+  mustHold(partition: Partition): boolean {
+    if (this.#queues.size > 0 && this.#queues.has(partition)) return true
+    const { controller, env } = this.#services
+    const { reassignments } = controller.image
+    if (reassignments.size === 0 || !reassignments.has(partition.log.id)) return false
+    if (!isPaused(partition)) return false
+    return env.clock.monotonicMs() >= (this.#refusesUntilMs.get(partition) ?? -Infinity)
+  }
+
+  /** Calls `append` once, in the order of arrival, when the pause has ended or has lasted too long. */
+  hold(partition: Partition, append: () => void): void {
+    const queue = this.#queues.get(partition) ?? this.#open(partition)
+    queue.push(append)
+  }
+
+  #open(partition: Partition): (() => void)[] {
+    const { env, deadlines } = this.#services
+    const queue: (() => void)[] = []
+    const release = (): void => {
+      if (this.#queues.get(partition) !== queue) return
+      this.#queues.delete(partition)
+      stopObserving()
+      deadlines.cancel(deadline)
+      for (const append of queue) {
+        try {
+          append()
+        } catch (error) {
+          env.log.error('a held batch could not be appended', {
+            topic: partition.topic,
+            error: String(error),
+          })
+        }
+      }
+    }
+    // An observer is called within a step of the log, and must not append to it.
+    const stopObserving = partition.log.observe({
+      onRoleChanged: () => void Promise.resolve().then(() => isPaused(partition) || release()),
+      onClosed: () => void Promise.resolve().then(release),
+    })
+    const deadline = deadlines.after(HOLD_MS_MAX, () => {
+      this.#refusesUntilMs.set(partition, env.clock.monotonicMs() + REFUSE_MS)
+      release()
+    })
+    this.#queues.set(partition, queue)
+    return queue
+  }
+}
+
+/** It neither takes appends nor knows another leader. */
+function isPaused({ log }: Partition): boolean {
+  const { role } = log
+  return role.kind === 'leader' ? log.handsOver : role.leader === undefined
+}
