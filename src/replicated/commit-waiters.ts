@@ -1,72 +1,69 @@
-// Those who wait for the commit to reach a position, in log order. Appends arrive in that order; a duplicate waits for the
-// position of its original and is put where it belongs.
+// The callbacks that wait for the commit to reach a position, as a linked list in log order. Appends arrive in that order; a duplicate
+// waits for the position of its original and is inserted where it belongs.
 
-import { assert } from '../base/assert.ts'
 import { comparePositions, type Position } from '../base/position.ts'
 import type { LogMetrics } from './log-metrics.ts'
-import type { CommitOutcome } from './replicated-log.ts'
+import type { CommitOutcome, OnCommit } from './replicated-log.ts'
 
 export const COMMITTED: CommitOutcome = { kind: 'committed' }
 
-/** So many that are settled may lie before those that wait. */
-const SETTLED_MIN = 32
-
 interface Waiter {
   readonly end: Position
-  /** Monotonic; 0 where nothing is counted. */
+  /** Monotonic; 0 without metrics. */
   readonly sinceMs: number
-  readonly settle: (outcome: CommitOutcome) => void
+  readonly settle: OnCommit
+  readonly token: number
+  next: Waiter | undefined
 }
 
 export class CommitWaiters {
-  /** Ascending by end, from `#head` on; what lies before it is settled. */
-  #queue: (Waiter | undefined)[] = []
-  #head = 0
+  #first: Waiter | undefined
+  #last: Waiter | undefined
   readonly #metrics: Pick<LogMetrics, 'clock' | 'commits'> | undefined
 
   constructor(metrics?: Pick<LogMetrics, 'clock' | 'commits'>) {
     this.#metrics = metrics
   }
 
-  /** Calls `settle` when `advance` reaches the position, or with what `fail` says. */
-  add(end: Position, settle: (outcome: CommitOutcome) => void): void {
-    const waiter = { end, sinceMs: this.#metrics?.clock.monotonicMs() ?? 0, settle }
-    let at = this.#queue.length
-    while (at > this.#head && comparePositions(this.#at(at - 1).end, end) > 0) at--
-    if (at === this.#queue.length) this.#queue.push(waiter)
-    else this.#queue.splice(at, 0, waiter)
+  /** Calls `settle` when `advance` reaches the position, or on `fail`. */
+  add(end: Position, settle: OnCommit, token: number): void {
+    const sinceMs = this.#metrics?.clock.monotonicMs() ?? 0
+    const before = this.#lastUpTo(end)
+    const next = before === undefined ? this.#first : before.next
+    const waiter: Waiter = { end, sinceMs, settle, token, next }
+    if (before === undefined) this.#first = waiter
+    else before.next = waiter
+    if (next === undefined) this.#last = waiter
   }
 
-  /** Settles, in order, everyone whose position is at or below the committed one. */
+  /** Settles, in order, the waiters at or below the commit. */
   advance(committed: Position): void {
-    if (this.#head === this.#queue.length) return
+    if (this.#first === undefined) return
     const nowMs = this.#metrics?.clock.monotonicMs() ?? 0
-    while (this.#head < this.#queue.length) {
-      const waiter = this.#at(this.#head)
-      if (comparePositions(waiter.end, committed) > 0) break
-      this.#queue[this.#head++] = undefined
+    while (this.#first !== undefined && comparePositions(this.#first.end, committed) <= 0) {
+      const waiter: Waiter = this.#first
+      this.#first = waiter.next
+      if (waiter.next === undefined) this.#last = undefined
+      // A settled waiter in the old generation would keep all its successors alive.
+      waiter.next = undefined
       this.#metrics?.commits.observe((nowMs - waiter.sinceMs) / 1000)
-      waiter.settle(COMMITTED)
-    }
-    if (this.#head >= SETTLED_MIN && this.#head * 2 >= this.#queue.length) {
-      this.#queue = this.#queue.slice(this.#head)
-      this.#head = 0
+      waiter.settle(COMMITTED, waiter.token)
     }
   }
 
-  /** Settles everyone as unknown: what they wait for may still survive. */
+  /** Settles all waiters as unknown: their records may still survive. */
   fail(reason: 'leadership-lost' | 'quorum-lost' | 'closed'): void {
-    const queue = this.#queue
-    const head = this.#head
-    this.#queue = []
-    this.#head = 0
+    let waiter = this.#first
+    this.#first = undefined
+    this.#last = undefined
     const outcome: CommitOutcome = { kind: 'unknown', reason }
-    for (let i = head; i < queue.length; i++) queue[i]?.settle(outcome)
+    for (; waiter !== undefined; waiter = waiter.next) waiter.settle(outcome, waiter.token)
   }
 
-  #at(i: number): Waiter {
-    const waiter = this.#queue[i]
-    assert(waiter !== undefined, () => `commit waiter ${i} is settled`)
-    return waiter
+  #lastUpTo(end: Position): Waiter | undefined {
+    if (this.#last === undefined || comparePositions(this.#last.end, end) <= 0) return this.#last
+    let found: Waiter | undefined
+    for (let at = this.#first; at && comparePositions(at.end, end) <= 0; at = at.next) found = at
+    return found
   }
 }

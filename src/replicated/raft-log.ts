@@ -25,6 +25,7 @@ import type {
   AppendResult,
   CommitOutcome,
   LogObserver,
+  OnCommit,
   ReplicatedLog,
   Role,
 } from './replicated-log.ts'
@@ -138,11 +139,11 @@ export class RaftLog implements ReplicatedLog, GroupListener {
     return new Promise((settle) => this.onceCommitted(position, settle))
   }
 
-  onceCommitted(position: Position, settle: (outcome: CommitOutcome) => void): void {
-    if (comparePositions(position, this.#group.raft.commit) <= 0) settle(COMMITTED)
-    else if (this.#state === 'ended') settle(CLOSED)
-    else if (this.#role.kind !== 'leader') settle(LOST)
-    else this.#waiters.add(position, settle)
+  onceCommitted(position: Position, settle: OnCommit, token = 0): void {
+    if (comparePositions(position, this.#group.raft.commit) <= 0) settle(COMMITTED, token)
+    else if (this.#state === 'ended') settle(CLOSED, token)
+    else if (this.#role.kind !== 'leader') settle(LOST, token)
+    else this.#waiters.add(position, settle, token)
   }
 
   async whenHeld(position: Position, voters: number): Promise<CommitOutcome> {

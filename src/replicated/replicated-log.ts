@@ -131,9 +131,9 @@ export interface ReplicatedLog {
   whenCommitted(position: Position): Promise<CommitOutcome>
   /**
    * As `whenCommitted`, without the cost of a promise, for what every request does. `settle` is called at once, or while the log
-   * takes a step: it must neither throw nor touch a log.
+   * takes a step: it must neither throw nor touch a log. It gets `token` back, so that one callback can serve many appends.
    */
-  onceCommitted(position: Position, settle: (outcome: CommitOutcome) => void): void
+  onceCommitted(position: Position, settle: OnCommit, token?: number): void
 
   /** As `whenCommitted`, and so many of the voters hold it durably: min.insync.replicas may ask for more than a majority. */
   whenHeld(position: Position, voters: number): Promise<CommitOutcome>
@@ -239,3 +239,5 @@ export interface LogSpec {
   /** Of the metadata log only. */
   readonly clusterId?: string
 }
+
+export type OnCommit = (outcome: CommitOutcome, token: number) => void

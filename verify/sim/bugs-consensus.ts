@@ -138,8 +138,8 @@ export const CONSENSUS_BUGS: readonly Bug[] = [
     what: 'R9: a write is acknowledged once the leader has it',
     nodes: 3,
     plant: () =>
-      replace(RaftLog.prototype, 'onceCommitted', (_self, _original, [, settle]) =>
-        settle({ kind: 'committed' }),
+      replace(RaftLog.prototype, 'onceCommitted', (_self, _original, [, settle, token = 0]) =>
+        settle({ kind: 'committed' }, token),
       ),
   },
   {

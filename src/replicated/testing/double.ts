@@ -31,6 +31,7 @@ import type {
   LogHost,
   LogObserver,
   LogSpec,
+  OnCommit,
   QuorumDescription,
   ReplicatedLog,
   Role,
@@ -255,9 +256,9 @@ export class ReplicatedLogDouble implements ReplicatedLog {
     return new Promise((settle) => this.onceCommitted(position, settle))
   }
 
-  onceCommitted(position: Position, settle: (outcome: CommitOutcome) => void): void {
-    if (comparePositions(position, this.#committed) <= 0) settle(COMMITTED)
-    else this.#waiters.add(position, settle)
+  onceCommitted(position: Position, settle: OnCommit, token = 0): void {
+    if (comparePositions(position, this.#committed) <= 0) settle(COMMITTED, token)
+    else this.#waiters.add(position, settle, token)
   }
 
   readBarrier(): Promise<CommitOutcome> {
