@@ -24,7 +24,7 @@ import { ClusterView } from './cluster-view.ts'
 import { declareConnectionMetrics } from './connection-metrics.ts'
 import { Deadlines } from './deadlines.ts'
 import { Dispatcher } from './dispatcher.ts'
-import { FetchSessions } from './fetch-sessions.ts'
+import { FetchSessions } from './fetch/fetch-sessions.ts'
 import { Housekeeping } from './housekeeping.ts'
 import type { ListenerEncryption } from './listener-encryption.ts'
 import { LeaderBalance } from './leader-balance.ts'
@@ -189,6 +189,7 @@ export class Broker {
     this.#housekeeping.start()
     this.transactions.start()
     this.#stopListening = this.#services.controller.onChange((change) => {
+      this.#services.fetchSessions.onMetadataChanged()
       if (change.brokerConfigsChanged) this.#housekeeping.configsChanged()
       if (endsRestore(change)) this.transactions.checkLocalOrphans()
       if (change.clientQuotasChanged) this.#throttling.changed()
@@ -270,6 +271,7 @@ export class Broker {
     this.#housekeeping.close()
     this.#services.deadlines.close()
     this.#services.longPolls.close()
+    this.#services.fetchSessions.close()
     this.transactions.close()
     this.partitions.close()
     await this.registry.close()
@@ -301,6 +303,7 @@ function openServices(
     registry: openRegistry({ ...options, partitions }),
     fetchSessions: new FetchSessions({
       clock: env.clock,
+      timers: env.timers,
       random: env.random,
       slotsMax: controller.brokerConfigs()['max.incremental.fetch.session.cache.slots'],
     }),

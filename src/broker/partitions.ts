@@ -118,6 +118,11 @@ export class Partitions {
     return this.#byId.get(topicId)?.partitions[index]
   }
 
+  /** By index; undefined where this node has no open replica. */
+  ofTopic(topicId: string): readonly (Partition | undefined)[] | undefined {
+    return this.#byId.get(topicId)?.partitions
+  }
+
   *all(): Iterable<Partition> {
     for (const topic of this.#byId.values()) yield* openOf(topic)
   }

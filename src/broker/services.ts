@@ -11,7 +11,7 @@ import type { TransactionCoordinator } from '../transactions/transaction-coordin
 import type { ClusterView } from './cluster-view.ts'
 import type { Share } from '../share/share.ts'
 import type { Deadlines } from './deadlines.ts'
-import type { FetchSessions } from './fetch-sessions.ts'
+import type { FetchSessions } from './fetch/fetch-sessions.ts'
 import type { Partitions } from './partitions.ts'
 import type { ProducerIds } from './producer-ids.ts'
 import type { TokenSecrets } from './token-secrets.ts'

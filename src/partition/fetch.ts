@@ -89,9 +89,9 @@ export function readForFetch(
   const refused = checkLeader(log.role, request.currentLeaderEpoch)
   if (refused !== ErrorCode.NONE) {
     const mayServe = refused === ErrorCode.NOT_LEADER_OR_FOLLOWER && followerServes(log, request)
-    return mayServe ? readAsFollower(records, request) : failed(refused)
+    return mayServe ? readAsFollower(records, request) : failedFetch(refused)
   }
-  if (request.fetchOffset < log.logStart) return failed(outOfRange(log))
+  if (request.fetchOffset < log.logStart) return failedFetch(outOfRange(log))
   return isBeyond(log, request) ? beyond(records, request) : readWithin(records, request)
 }
 
@@ -111,7 +111,7 @@ function readAsFollower(
   const isDiverging =
     lastFetchedEpoch >= 0 &&
     divergence(records, asLeaderEpoch(lastFetchedEpoch), fetchOffset) !== undefined
-  return isDiverging ? failed(ErrorCode.NOT_LEADER_OR_FOLLOWER) : readWithin(records, request)
+  return isDiverging ? failedFetch(ErrorCode.NOT_LEADER_OR_FOLLOWER) : readWithin(records, request)
 }
 
 function readWithin(
@@ -150,7 +150,7 @@ function readWithin(
 function whileLoading(records: ReadableRecords): FetchAnswer {
   const { hasFailed } = records.stable
   void records.stable.load()
-  return hasFailed ? failed(ErrorCode.KAFKA_STORAGE_ERROR) : answer(records, undefined)
+  return hasFailed ? failedFetch(ErrorCode.KAFKA_STORAGE_ERROR) : answer(records, undefined)
 }
 
 /** The client has been further than this log goes, by offset or by epoch. */
@@ -165,10 +165,10 @@ function isBeyond(log: ReadableLog, { fetchOffset, lastFetchedEpoch }: FetchRequ
 async function beyond(records: ReadableRecords, request: FetchRequest): Promise<FetchAnswer> {
   const { log } = records
   const unavailable = outOfRange(log)
-  if (unavailable !== ErrorCode.OFFSET_OUT_OF_RANGE) return failed(unavailable)
+  if (unavailable !== ErrorCode.OFFSET_OUT_OF_RANGE) return failedFetch(unavailable)
   const error = barrierErrorCode(await log.readBarrier())
-  if (error !== ErrorCode.NONE) return failed(error)
-  return isBeyond(log, request) ? failed(outOfRange(log)) : readForFetch(records, request)
+  if (error !== ErrorCode.NONE) return failedFetch(error)
+  return isBeyond(log, request) ? failedFetch(outOfRange(log)) : readForFetch(records, request)
 }
 
 function readBatches(
@@ -176,14 +176,23 @@ function readBatches(
   request: BoundedRequest,
 ): FetchAnswer | Promise<FetchAnswer> {
   const { log } = records
-  const fail = (error: unknown): FetchAnswer => unreadable(records, request, error)
   try {
     const stored = log.read(readOf(log, request))
     if (!(stored instanceof Promise)) return answerWith(records, request, stored)
-    return stored.then((bytes) => answerWith(records, request, bytes)).catch(fail)
+    return answerAfter(records, request, stored)
   } catch (error) {
-    return fail(error)
+    return unreadable(records, request, error)
   }
+}
+
+function answerAfter(
+  records: ReadableRecords,
+  request: BoundedRequest,
+  reading: Promise<StoredBytes>,
+): Promise<FetchAnswer> {
+  return reading
+    .then((stored) => answerWith(records, request, stored))
+    .catch((error: unknown) => unreadable(records, request, error))
 }
 
 const endOf = ({ highWatermark }: ReadableLog, { stableEnd }: BoundedRequest): Offset =>
@@ -198,14 +207,14 @@ const readOf = (log: ReadableLog, request: BoundedRequest): ReadRequest => ({
 /** The disk does not have it, or can't read it. */
 function unreadable(records: ReadableRecords, asked: BoundedRequest, error: unknown): FetchAnswer {
   const { log, older } = records
-  if (!isElsewhere(error) || older === undefined) return failed(readError(log, asked, error))
+  if (!isElsewhere(error) || older === undefined) return failedFetch(readError(log, asked, error))
   const readElsewhere = async (bounds: FetchBounds): Promise<FetchAnswer> => {
     const request = { ...asked, ...bounds }
     try {
       const stored = await readOlder({ log, older }, readOf(log, request))
       return await answerWith(records, request, stored)
     } catch (failure) {
-      return failed(readError(log, request, failure))
+      return failedFetch(readError(log, request, failure))
     }
   }
   return { ...answer(records, undefined), readElsewhere }
@@ -239,7 +248,7 @@ async function readAhead(
     const ahead = { ...request, fetchOffset: next }
     return await deliver(records, ahead, await readAnywhere(records, readOf(log, ahead)))
   } catch (error) {
-    return failed(readError(log, request, error))
+    return failedFetch(readError(log, request, error))
   }
 }
 
@@ -271,7 +280,7 @@ function undeliverable(
   error: unknown,
 ): FetchAnswer {
   stored.release?.()
-  return failed(readError(log, request, error))
+  return failedFetch(readError(log, request, error))
 }
 
 /** After a read from disk: another may lead by now, and this log have begun anew (law R10), so that it says nothing of offsets. */
@@ -302,7 +311,7 @@ function divergence(
 ): FetchAnswer | undefined {
   const { log } = records
   const end = log.epochs.endOf(lastFetchedEpoch, log.logEnd.offset)
-  if (end === undefined) return failed(outOfRange(log))
+  if (end === undefined) return failedFetch(outOfRange(log))
   if (end.epoch === lastFetchedEpoch && end.end >= fetchOffset) return undefined
   return { ...answer(records, undefined), diverging: { epoch: end.epoch, endOffset: end.end } }
 }
@@ -324,7 +333,7 @@ function answer(
   }
 }
 
-function failed(error: ErrorCode): FetchAnswer {
+export function failedFetch(error: ErrorCode): FetchAnswer {
   return {
     error,
     highWatermark: NONE_OFFSET,

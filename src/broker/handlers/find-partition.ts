@@ -7,6 +7,8 @@ import type { Asker } from '../../security/authorizer.ts'
 import { type AclOperation, AclResource } from '../../security/rights.ts'
 import type { Services } from '../services.ts'
 
+type FinderServices = Pick<Services, 'partitions' | 'controller' | 'authorizer'>
+
 export interface AskedPartition {
   /** Not read where the id is given. */
   readonly topic: string
@@ -27,7 +29,7 @@ export interface Use {
  * not use a topic hears the same of its name whether it exists or not.
  */
 export function findPartition(
-  services: Pick<Services, 'partitions' | 'controller' | 'authorizer'>,
+  services: FinderServices,
   asker: Asker,
   /** What the asker is about to do with it; undefined: a right on the whole cluster allows it. */
   operation: AclOperation | undefined,
@@ -48,4 +50,36 @@ export function findPartition(
   return known?.partitions[index] === undefined
     ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     : ErrorCode.NOT_LEADER_OR_FOLLOWER
+}
+
+/**
+ * As `findPartition`, with one look-up and one authorization for consecutive partitions of a topic. It must not be kept across an
+ * `await`, because the metadata may change.
+ */
+export class PartitionFinder {
+  readonly #services: FinderServices
+  readonly #asker: Asker
+  readonly #operation: AclOperation
+  /** The last partition that was found and authorized. */
+  #last: AskedPartition | undefined
+  #siblings: readonly (Partition | undefined)[] | undefined
+
+  constructor(services: FinderServices, asker: Asker, operation: AclOperation) {
+    this.#services = services
+    this.#asker = asker
+    this.#operation = operation
+  }
+
+  find(asked: AskedPartition): Partition | ErrorCode {
+    const last = this.#last
+    if (last !== undefined && asked.topicId === last.topicId && asked.topic === last.topic) {
+      const sibling = this.#siblings?.[asked.index]
+      if (sibling !== undefined) return sibling
+    }
+    const partition = findPartition(this.#services, this.#asker, this.#operation, asked)
+    if (typeof partition === 'number') return partition
+    this.#last = asked
+    this.#siblings = this.#services.partitions.ofTopic(partition.topicId)
+    return partition
+  }
 }

@@ -1,15 +1,15 @@
 // Fetching from the nearest replica (KIP-392). A leader redirects a consumer to an in-sync follower in the consumer's rack, and that
 // follower serves what it knows to be committed (law R9). A follower that cannot serve a fetch sends the consumer back to the leader.
 
-import type { NodeId } from '../base/brand.ts'
-import { RACK_AWARE_SELECTOR } from '../base/config/replica-selector-configs.ts'
-import { Level } from '../base/format-level.ts'
-import { levelOf } from '../controller/metadata-image.ts'
-import type { FetchAnswer, FetchRequest } from '../partition/fetch.ts'
-import type { Partition } from '../partition/partition.ts'
-import { ErrorCode } from '../protocol/error-codes.ts'
-import type { ClusterView } from './cluster-view.ts'
-import type { Services } from './services.ts'
+import type { NodeId } from '../../base/brand.ts'
+import { RACK_AWARE_SELECTOR } from '../../base/config/replica-selector-configs.ts'
+import { Level } from '../../base/format-level.ts'
+import { levelOf } from '../../controller/metadata-image.ts'
+import type { FetchAnswer, FetchRequest } from '../../partition/fetch.ts'
+import type { Partition } from '../../partition/partition.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { ClusterView } from '../cluster-view.ts'
+import type { Services } from '../services.ts'
 
 /** For the partitions of one fetch request. */
 export class ReplicaSelector {

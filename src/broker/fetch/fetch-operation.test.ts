@@ -2,16 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { TestContext } from 'node:test'
-import { nodeEnv } from '../env/node/node-env.ts'
-import { ErrorCode } from '../protocol/error-codes.ts'
-import type { Partition } from '../partition/partition.ts'
-import { produced } from '../partition/testing/asking.ts'
-import { batchOf, fixture } from '../partition/testing/fixture.ts'
-import { ReplicatedLogDouble } from '../replicated/testing/double.ts'
-import type { ReadRequest, StoredBytes } from '../storage/store.ts'
-import { Deadlines } from './deadlines.ts'
-import { FetchOperation, type FetchLimits } from './fetch-operation.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { produced } from '../../partition/testing/asking.ts'
+import { batchOf, fixture } from '../../partition/testing/fixture.ts'
+import { ReplicatedLogDouble } from '../../replicated/testing/double.ts'
+import type { ReadRequest, StoredBytes } from '../../storage/store.ts'
+import { fetchOf } from '../testing/fetch-of.ts'
 
 /** Its reads take until the test lets them go on. */
 class SlowLog extends ReplicatedLogDouble {
@@ -23,49 +19,16 @@ class SlowLog extends ReplicatedLogDouble {
   }
 }
 
-function operation(
-  t: TestContext,
-  partitions: readonly Partition[],
-  options: Partial<FetchLimits> & {
-    readonly partitionMaxBytes?: number
-    readonly from?: number
-  } = {},
-) {
-  const env = nodeEnv()
-  const longPolls = new Deadlines(env)
-  t.after(() => longPolls.close())
-  const { partitionMaxBytes = 1_000_000, from = 0, ...limits } = options
-  const targets = partitions.map((_, index) => ({
-    topic: 'topic',
-    topicId: '',
-    index,
-    fetchOffset: from,
-    maxBytes: partitionMaxBytes,
-    currentLeaderEpoch: -1,
-    lastFetchedEpoch: -1,
-    toldHighWatermark: -1,
-    toldLastStableOffset: -1,
-    toldLogStart: -1,
-  }))
-  const fetch = new FetchOperation({
-    services: { env, longPolls },
-    targets,
-    limits: { maxWaitMs: 60_000, lateWaitMs: 60_000, minBytes: 1, maxBytes: 10_000_000, ...limits },
-    find: ({ index }) => partitions[index]!,
-  })
-  return { fetch, longPolls }
-}
-
 test('who is held back by a limit has enough: the next batch does not fit, and more would never come', async (t) => {
   const { partition } = fixture()
   const batch = batchOf(['x'.repeat(300)])
   for (let i = 0; i < 10; i++) await produced(partition, batch.slice()).completed
   // Two batches fit, a third does not; there is a backlog of ten.
   const limit = Math.floor(2.5 * batch.length)
-  const { fetch } = operation(t, [partition], { minBytes: limit, partitionMaxBytes: limit })
+  const { fetch } = fetchOf(t, [partition], { minBytes: limit, partitionMaxBytes: limit })
   const found = fetch.run()
   assert.ok(!(found instanceof Promise), 'it waits, with a backlog of ten batches')
-  assert.equal(found[0]!.answer.records?.bytes, 2 * batch.length)
+  assert.equal(found[0]!.records?.bytes, 2 * batch.length)
 })
 
 test('a limit over all partitions holds back as well', async (t) => {
@@ -73,7 +36,7 @@ test('a limit over all partitions holds back as well', async (t) => {
   const batch = batchOf(['x'.repeat(300)])
   for (const partition of [one, other]) await produced(partition, batch.slice()).completed
   const limit = Math.floor(1.5 * batch.length)
-  const { fetch } = operation(t, [one, other], { minBytes: limit, maxBytes: limit })
+  const { fetch } = fetchOf(t, [one, other], { minBytes: limit, maxBytes: limit })
   assert.ok(!(fetch.run() instanceof Promise), 'it waits, though no more than this can ever fit')
 })
 
@@ -83,9 +46,9 @@ test('a fetch whose client left while it read from disk does not begin to wait',
   await produced(partition, batchOf(['a'])).completed
   const disk = Promise.withResolvers<void>()
   log.disk = disk.promise
-  const { fetch, longPolls } = operation(t, [partition], { minBytes: 10_000 })
+  const { fetch, longPolls } = fetchOf(t, [partition], { minBytes: 10_000 })
   void fetch.run()
-  fetch.cancel()
+  fetch.abort()
   disk.resolve()
   await new Promise(setImmediate)
   assert.equal(longPolls.size, 0)
@@ -98,7 +61,7 @@ test('a leadership that is lost while another partition is read from disk ends t
   await produced(slow, batchOf(['a'])).completed
   const disk = Promise.withResolvers<void>()
   log.disk = disk.promise
-  const { fetch } = operation(t, [other.partition, slow], { minBytes: 10_000 })
+  const { fetch } = fetchOf(t, [other.partition, slow], { minBytes: 10_000 })
   const running = fetch.run()
   other.log.loseLeadership()
   disk.resolve()
@@ -106,8 +69,8 @@ test('a leadership that is lost while another partition is read from disk ends t
     setTimeout(() => resolve(undefined), 500).unref()
   })
   const found = await Promise.race([running, late])
-  fetch.cancel()
-  assert.equal(found?.[0]?.answer.error, ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  fetch.abort()
+  assert.equal(found?.[0]?.error, ErrorCode.NOT_LEADER_OR_FOLLOWER)
 })
 
 test('a fetch that waits gives back all that it has read, but for its answer', async (t) => {
@@ -122,9 +85,9 @@ test('a fetch that waits gives back all that it has read, but for its answer', a
   const { partition } = fixture({ log: new LendingLog() })
   const batch = batchOf(['a'])
   await produced(partition, batch.slice()).completed
-  const found = operation(t, [partition], { minBytes: 2 * batch.length }).fetch.run()
+  const found = fetchOf(t, [partition], { minBytes: 2 * batch.length }).fetch.run()
   assert.equal(lent.size, 0)
   await produced(partition, batch.slice()).completed
   const [answered] = await found
-  assert.deepEqual([...lent], [answered?.answer.records?.chunks])
+  assert.deepEqual([...lent], [answered?.records?.chunks])
 })

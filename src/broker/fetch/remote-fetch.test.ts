@@ -1,17 +1,15 @@
 // A fetch some of whose partitions are read from the object store: it holds up no other, and passes over nothing.
 
 import assert from 'node:assert/strict'
-import { test, type TestContext } from 'node:test'
-import { nodeEnv } from '../env/node/node-env.ts'
-import { ObjectStoreError } from '../objects/object-store.ts'
-import type { Partition } from '../partition/partition.ts'
-import { produced } from '../partition/testing/asking.ts'
-import { batchOf, fixture } from '../partition/testing/fixture.ts'
-import { OlderDouble } from '../partition/testing/older.ts'
-import { ErrorCode } from '../protocol/error-codes.ts'
-import { ReplicatedLogDouble } from '../replicated/testing/double.ts'
-import { Deadlines } from './deadlines.ts'
-import { FetchOperation, type FetchFound, type FetchLimits } from './fetch-operation.ts'
+import { test } from 'node:test'
+import { ObjectStoreError } from '../../objects/object-store.ts'
+import type { FetchAnswer } from '../../partition/fetch.ts'
+import { produced } from '../../partition/testing/asking.ts'
+import { batchOf, fixture } from '../../partition/testing/fixture.ts'
+import { OlderDouble } from '../../partition/testing/older.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { ReplicatedLogDouble } from '../../replicated/testing/double.ts'
+import { fetchOf } from '../testing/fetch-of.ts'
 
 const VALUE_BYTES = 500
 const BATCH_BYTES = batchOf(['x'.repeat(VALUE_BYTES)]).length
@@ -30,31 +28,10 @@ async function partitionOf(where: 'here' | 'older', valueBytes = VALUE_BYTES) {
   return { log, older, partition }
 }
 
-function fetched(
-  t: TestContext,
-  partitions: readonly Partition[],
-  given: Partial<FetchLimits> = {},
-) {
-  const env = nodeEnv()
-  const longPolls = new Deadlines(env)
-  t.after(() => longPolls.close())
-  const targets = partitions.map((_, index) => ({
-    ...{ topic: 'topic', topicId: '', index, fetchOffset: 0, maxBytes: 1 << 20 },
-    ...{
-      currentLeaderEpoch: -1,
-      lastFetchedEpoch: -1,
-      toldHighWatermark: -1,
-      toldLastStableOffset: -1,
-      toldLogStart: -1,
-    },
-  }))
-  const limits = { maxWaitMs: 60_000, lateWaitMs: 60_000, minBytes: 1, maxBytes: 1 << 20, ...given }
-  const find = ({ index }: { readonly index: number }) => partitions[index]!
-  return new FetchOperation({ services: { env, longPolls }, targets, limits, find }).run()
-}
+const fetched = (...given: Parameters<typeof fetchOf>) => fetchOf(...given).fetch.run()
 
-const batches = (found: readonly FetchFound[]): number[] =>
-  found.map(({ answer }) => Math.round((answer.records?.bytes ?? 0) / BATCH_BYTES))
+const batches = (answers: readonly FetchAnswer[]): number[] =>
+  answers.map(({ records }) => Math.round((records?.bytes ?? 0) / BATCH_BYTES))
 
 test('a partition whose records are on their way holds up no other, and has its turn once they are here', async (t) => {
   const [old, here] = [await partitionOf('older'), await partitionOf('here')]
@@ -63,7 +40,7 @@ test('a partition whose records are on their way holds up no other, and has its 
   const partitions = [old.partition, here.partition]
   const first = await fetched(t, partitions)
   assert.deepEqual(batches(first), [0, 10])
-  assert.deepEqual([first[0]!.answer.error, first[0]!.answer.highWatermark], [ErrorCode.NONE, 10])
+  assert.deepEqual([first[0]!.error, first[0]!.highWatermark], [ErrorCode.NONE, 10])
   // They are in the cache, and the other partition has enough, as always.
   bucket.resolve()
   assert.deepEqual(batches(await fetched(t, partitions)), [10, 10])
@@ -74,7 +51,7 @@ test('where nothing else is there, the fetch waits for them, and for no longer t
   const bucket = Promise.withResolvers<void>()
   older!.bucket = bucket.promise
   const waiting = fetched(t, [partition], { maxWaitMs: 0 })
-  assert.deepEqual(batches(await fetched(t, [partition], { lateWaitMs: 1 })), [0])
+  assert.deepEqual(batches(await fetched(t, [partition], { remoteWaitMs: 1 })), [0])
   bucket.resolve()
   assert.deepEqual(batches(await waiting), [10])
 })
@@ -93,7 +70,7 @@ test('a store that fails is told as an error that clients ask again for', async 
   const { older, partition } = await partitionOf('older')
   older!.failure = new ObjectStoreError('unavailable', 'it is down')
   const [found] = await fetched(t, [partition])
-  assert.equal(found!.answer.error, ErrorCode.KAFKA_STORAGE_ERROR)
+  assert.equal(found!.error, ErrorCode.KAFKA_STORAGE_ERROR)
 })
 
 test('limits hold over both, and neither takes the bytes of the other', async (t) => {
@@ -112,5 +89,5 @@ test('limits hold over both, and neither takes the bytes of the other', async (t
 test('a batch that is larger than all limits comes all the same', async (t) => {
   const { partition } = await partitionOf('older', 50_000)
   const [found] = await fetched(t, [partition], { maxBytes: 1 })
-  assert.equal(found!.answer.records?.next, 1)
+  assert.equal(found!.records?.next, 1)
 })

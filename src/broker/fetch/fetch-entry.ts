@@ -1,0 +1,134 @@
+// One partition of a fetch: the consumer's position, the result of the last read, and what the consumer was last sent.
+
+import type { Placed } from '../../base/bag.ts'
+import type { FetchAnswer } from '../../partition/fetch.ts'
+import type { Partition, ProgressListener } from '../../partition/partition.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+
+/** The name is empty from Fetch v13 on, and the id is zero before. */
+export interface TopicRef {
+  readonly topic: string
+  readonly topicId: string
+}
+
+/** A partition as a Fetch request lists it. */
+export interface FetchPosition {
+  readonly partition: number
+  readonly fetchOffset: number
+  readonly partitionMaxBytes: number
+  readonly currentLeaderEpoch: number
+  readonly lastFetchedEpoch: number
+}
+
+interface EntryOwner {
+  markChanged(entry: FetchEntry): void
+}
+
+export class FetchEntry implements ProgressListener {
+  readonly topic: string
+  readonly topicId: string
+  readonly index: number
+  fetchOffset = 0
+  maxBytes = 0
+  currentLeaderEpoch = -1
+  lastFetchedEpoch = -1
+
+  // Written by the FetchSet.
+  /** Entries are read in ascending order of rank. */
+  rank = 0
+  /** True while it is in the set's list of pending entries. */
+  isPending = false
+  /** A read may give another result than the last one did. */
+  hasChanged = false
+  /** The consumer has removed it from the session. Java's consumer usually adds it again with its next request. */
+  isForgotten = false
+
+  // Written by the FetchOperation.
+  /** Undefined between requests, and until the entry is read. */
+  answer: FetchAnswer | undefined
+  /** What it contributes to the request's `minBytes`. */
+  readableBytes = 0
+
+  readonly #owner: EntryOwner
+  #partition: Partition | undefined
+  #subscription: Placed<ProgressListener> | undefined
+  /** -1 makes the next response include the partition. */
+  #sentHighWatermark = -1
+  #sentLastStableOffset = -1
+  #sentLogStart = -1
+
+  constructor(owner: EntryOwner, { topic, topicId }: TopicRef, index: number) {
+    this.#owner = owner
+    this.topic = topic
+    this.topicId = topicId
+    this.index = index
+  }
+
+  /** Undefined if the last read found no replica that the consumer may read. */
+  get partition(): Partition | undefined {
+    return this.#partition
+  }
+
+  seek(position: FetchPosition): void {
+    this.fetchOffset = position.fetchOffset
+    this.maxBytes = position.partitionMaxBytes
+    this.currentLeaderEpoch = position.currentLeaderEpoch
+    this.lastFetchedEpoch = position.lastFetchedEpoch
+  }
+
+  /** Ends the subscription to any other partition. */
+  bind(partition: Partition | undefined): void {
+    if (partition === this.#partition) return
+    if (this.#subscription !== undefined) this.#partition?.removeListener(this.#subscription)
+    this.#subscription = undefined
+    this.#partition = partition
+  }
+
+  subscribe(): void {
+    this.#subscription ??= this.#partition?.addListener(this)
+  }
+
+  onProgress(): void {
+    this.#owner.markChanged(this)
+  }
+
+  /** True if the last read found nothing, and another would give the same result. */
+  isCaughtUp(readCommitted: boolean): boolean {
+    const { answer } = this
+    if (this.hasChanged || answer === undefined || isUrgent(answer)) return false
+    // A failed load of the producer state wakes no listener, and only a read retries it.
+    if (answer.lastStableOffset < 0) return false
+    return this.fetchOffset >= (readCommitted ? answer.lastStableOffset : answer.highWatermark)
+  }
+
+  /** Whether an incremental response must include the partition. */
+  isNews(answer: FetchAnswer): boolean {
+    return (
+      recordBytesOf(answer) > 0 ||
+      isUrgent(answer) ||
+      answer.highWatermark !== this.#sentHighWatermark ||
+      answer.lastStableOffset !== this.#sentLastStableOffset ||
+      answer.logStart !== this.#sentLogStart
+    )
+  }
+
+  /** An error has the offsets -1, so the consumer also learns when it is over. */
+  markSent(answer: FetchAnswer): void {
+    this.#sentHighWatermark = answer.highWatermark
+    this.#sentLastStableOffset = answer.lastStableOffset
+    this.#sentLogStart = answer.logStart
+  }
+
+  markUnsent(): void {
+    this.#sentHighWatermark = -1
+  }
+}
+
+/** The consumer must act on it, so the fetch does not wait. */
+export function isUrgent({ error, diverging, preferredReplica }: FetchAnswer): boolean {
+  return error !== ErrorCode.NONE || diverging !== undefined || preferredReplica !== undefined
+}
+
+export function recordBytesOf(answer: FetchAnswer | undefined): number {
+  return answer?.records?.bytes ?? 0
+}

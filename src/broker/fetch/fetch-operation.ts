@@ -1,0 +1,301 @@
+// One Fetch request from its first read to its response. It reads the pending entries of its set in order, within the byte limits, and
+// waits if that gives less than `minBytes`. The rules are those of Kafka's `ReplicaManager.fetchMessages` and `DelayedFetch`.
+//
+//   read pending → enough? → respond
+//                    no → wait, and probe each entry that changes → enough, an error or the deadline → read pending → respond
+//
+// A read from tiered storage delays no other partition: its records are in this response if they arrive in time, or else in a later one.
+
+import { asOffset } from '../../base/brand.ts'
+import type { Env, Timer } from '../../env/env.ts'
+import { failedFetch, type FetchAnswer, type FetchRequest } from '../../partition/fetch.ts'
+import type { Partition } from '../../partition/partition.ts'
+import type { ErrorCode } from '../../protocol/error-codes.ts'
+import type { Deadline, Deadlines } from '../deadlines.ts'
+import { type FetchEntry, isUrgent, recordBytesOf } from './fetch-entry.ts'
+import type { FetchSet, SetReader } from './fetch-set.ts'
+import { RemoteFetch } from './remote-fetch.ts'
+import type { ReplicaSelector } from './replica-selector.ts'
+
+export interface FetchLimits {
+  readonly maxWaitMs: number
+  /** Replaces `maxWaitMs` while a read from tiered storage is in flight, as in Kafka. */
+  readonly remoteWaitMs: number
+  readonly minBytes: number
+  readonly maxBytes: number
+  readonly readCommitted: boolean
+}
+
+interface Finder {
+  find(entry: FetchEntry): Partition | ErrorCode
+}
+
+/** The partitions as one consumer sees them. */
+export interface FetchSource {
+  /** Undefined: only leaders serve. */
+  readonly selector?: ReplicaSelector | undefined
+  /** Invalidates the set if something has changed that its partitions do not report. */
+  revalidate(): void
+  /** Looks up and authorizes; valid until the caller yields. */
+  finder(): Finder
+}
+
+export interface FetchOperationOptions {
+  readonly services: { readonly env: Pick<Env, 'timers'>; readonly longPolls: Deadlines }
+  readonly set: FetchSet
+  readonly limits: FetchLimits
+  readonly source: FetchSource
+}
+
+/** Undefined: done without waiting. */
+type Step = Promise<void> | undefined
+
+export class FetchOperation implements SetReader {
+  readonly #services: FetchOperationOptions['services']
+  readonly #set: FetchSet
+  readonly #limits: FetchLimits
+  readonly #source: FetchSource
+  #remote: RemoteFetch | undefined
+  /** Since the last probe. */
+  #changed: FetchEntry[] = []
+  #readableBytes = 0
+  /** Set while the fetch waits. */
+  #waiting: PromiseWithResolvers<void> | undefined
+  #deadline: Deadline | undefined
+  #probeTimer: Timer | undefined
+  #state: 'running' | 'ended' | 'superseded' = 'running'
+
+  constructor({ services, set, limits, source }: FetchOperationOptions) {
+    this.#services = services
+    this.#set = set
+    this.#limits = limits
+    this.#source = source
+  }
+
+  /** The set belongs to this operation only while it is `running`. */
+  get state(): 'running' | 'ended' | 'superseded' {
+    return this.#state
+  }
+
+  /** Leaves the results in the set's pending entries. The caller must then call `commit` or `abort`. */
+  run(): Step {
+    this.#set.attach(this)
+    const reading = this.#readPending()
+    if (reading === undefined && this.#remote === undefined) return this.#waitUnlessEnough()
+    return this.#afterSlowRead(reading)
+  }
+
+  /** The results are being sent. */
+  commit(): void {
+    this.#state = 'ended'
+    this.#set.markSent(this.#limits.readCommitted)
+    this.#set.detach()
+  }
+
+  /** Nothing is sent, so the entries stay pending for the session's next request. */
+  abort(): void {
+    if (this.#state !== 'running') return
+    this.#state = 'ended'
+    for (const entry of this.#set.pending) this.#discard(entry)
+    this.#set.detach()
+    this.#stopWaiting()?.resolve()
+  }
+
+  supersede(): void {
+    this.abort()
+    this.#state = 'superseded'
+  }
+
+  onChanged(entry: FetchEntry): void {
+    if (this.#waiting === undefined) return
+    this.#changed.push(entry)
+    // One probe covers all partitions that commit in this turn.
+    this.#probeTimer ??= this.#services.env.timers.soon(() => this.#probe())
+  }
+
+  async #afterSlowRead(reading: Step): Promise<void> {
+    this.#set.subscribe()
+    await reading
+    const remote = this.#remote
+    // Cached remote records arrive within this turn. A consumer that always has enough from other partitions must get them too.
+    if (remote !== undefined) {
+      await new Promise<void>((resolve) => void this.#services.env.timers.soon(resolve))
+    }
+    if (this.#state !== 'running') return
+    for (const entry of this.#set.pending) entry.answer = remote?.answerOf(entry) ?? entry.answer
+    await this.#waitUnlessEnough()
+  }
+
+  #waitUnlessEnough(): Step {
+    const limits = this.#limits
+    let bytesLeft = limits.maxBytes
+    let sum = 0
+    for (const entry of this.#set.pending) {
+      const { answer } = entry
+      if (answer === undefined) continue
+      if (isUrgent(answer)) return undefined
+      entry.readableBytes = this.#countReadable(entry, answer, Math.min(entry.maxBytes, bytesLeft))
+      sum += entry.readableBytes
+      bytesLeft -= recordBytesOf(answer)
+    }
+    const awaitsRemote = this.#remote?.isWaiting === true
+    const waitMs = awaitsRemote ? limits.remoteWaitMs : limits.maxWaitMs
+    const isEnough = sum >= limits.minBytes && (sum > 0 || !awaitsRemote)
+    if (this.#set.isEmpty || waitMs <= 0 || isEnough) return undefined
+    this.#readableBytes = sum
+    return this.#wait(waitMs)
+  }
+
+  #wait(waitMs: number): Promise<void> {
+    this.#waiting = Promise.withResolvers()
+    this.#deadline = this.#services.longPolls.after(waitMs, () => this.#finish())
+    this.#set.subscribe()
+    for (const entry of this.#set.pending) {
+      if (!entry.isCaughtUp(this.#limits.readCommitted)) this.#discard(entry)
+      // It changed while another partition was read from disk.
+      if (entry.hasChanged) this.onChanged(entry)
+    }
+    return this.#waiting.promise
+  }
+
+  #stopWaiting(): PromiseWithResolvers<void> | undefined {
+    const waiting = this.#waiting
+    this.#waiting = undefined
+    if (this.#deadline !== undefined) this.#services.longPolls.cancel(this.#deadline)
+    this.#probeTimer?.cancel()
+    return waiting
+  }
+
+  #probe(): void {
+    this.#probeTimer = undefined
+    const changed = this.#changed
+    this.#changed = []
+    try {
+      const finder = this.#source.finder()
+      if (changed.some((entry) => this.#endsWait(entry, finder))) this.#finish()
+    } catch (error) {
+      this.#stopWaiting()?.reject(error)
+    }
+  }
+
+  #endsWait(entry: FetchEntry, finder: Finder): boolean {
+    if (this.#remote?.answerOf(entry) !== undefined) return false
+    const { minBytes, readCommitted } = this.#limits
+    // With the default `minBytes`, any record is enough, and need not be read twice.
+    const known = entry.partition
+    const end = readCommitted ? known?.stable.readableEnd : known?.log.highWatermark
+    if (minBytes <= 1 && end !== undefined && end > entry.fetchOffset) return true
+    const partition = finder.find(entry)
+    if (typeof partition === 'number') return true
+    this.#set.beginRead(entry, partition)
+    entry.answer = undefined
+    const answer = this.#read(partition, entry, entry.maxBytes, true)
+    // It is not in memory, so it is more than there was. The final read repeats this one, and reports a failure.
+    if (answer instanceof Promise) {
+      answer.then(release, () => undefined)
+      return true
+    }
+    if (isUrgent(answer) || answer.readElsewhere !== undefined) return true
+    const bytes = this.#countReadable(entry, answer, entry.maxBytes)
+    release(answer)
+    this.#readableBytes += bytes - entry.readableBytes
+    entry.readableBytes = bytes
+    return this.#readableBytes >= minBytes
+  }
+
+  #finish(): void {
+    const waiting = this.#stopWaiting()
+    try {
+      waiting?.resolve(this.#readPending())
+    } catch (error) {
+      waiting?.reject(error)
+    }
+  }
+
+  #readPending(): Step {
+    this.#source.revalidate()
+    this.#set.sortPending()
+    return this.#readFrom(0, 0)
+  }
+
+  /** Continues synchronously for as long as the reads do. */
+  #readFrom(first: number, bytesBefore: number): Step {
+    const { pending } = this.#set
+    const limits = this.#limits
+    const finder = this.#source.finder()
+    let bytesRead = bytesBefore
+    for (let i = first; i < pending.length; i++) {
+      const entry = pending[i]!
+      if (entry.isCaughtUp(limits.readCommitted)) continue
+      const partition = finder.find(entry)
+      const isFound = typeof partition !== 'number'
+      this.#set.beginRead(entry, isFound ? partition : undefined)
+      entry.readableBytes = 0
+      entry.answer = isFound ? this.#remote?.answerOf(entry) : failedFetch(partition)
+      if (!isFound || entry.answer !== undefined) continue
+      const left = limits.maxBytes - (this.#remote?.reservedBytes ?? 0) - bytesRead
+      const maxBytes = Math.max(0, Math.min(entry.maxBytes, left))
+      // KIP-74: the first batch is returned even if it exceeds the limits, so that it cannot block the consumer.
+      const answer = this.#read(partition, entry, maxBytes, bytesRead === 0)
+      if (answer instanceof Promise) return this.#resumeAfter(answer, i, bytesRead)
+      bytesRead += this.#accept(entry, answer)
+    }
+    return undefined
+  }
+
+  #resumeAfter(reading: Promise<FetchAnswer>, at: number, bytesBefore: number): Promise<void> {
+    return reading.then((answer) => {
+      if (this.#state !== 'running') return release(answer)
+      return this.#readFrom(at + 1, bytesBefore + this.#accept(this.#set.pending[at]!, answer))
+    })
+  }
+
+  /** Returns the bytes of its records. */
+  #accept(entry: FetchEntry, answer: FetchAnswer): number {
+    entry.answer = answer
+    if (answer.readElsewhere !== undefined) {
+      this.#remote ??= new RemoteFetch(this.#limits.maxBytes, this.#finish.bind(this))
+      this.#remote.begin(entry, answer)
+    }
+    return recordBytesOf(answer)
+  }
+
+  /** Remote records are kept for the response. */
+  #discard(entry: FetchEntry): void {
+    if (entry.answer !== this.#remote?.answerOf(entry)) release(entry.answer)
+    entry.answer = undefined
+  }
+
+  #read(
+    partition: Partition,
+    entry: FetchEntry,
+    maxBytes: number,
+    minOneBatch: boolean,
+  ): FetchAnswer | Promise<FetchAnswer> {
+    const { selector } = this.#source
+    const request: FetchRequest = {
+      fetchOffset: asOffset(entry.fetchOffset),
+      currentLeaderEpoch: entry.currentLeaderEpoch,
+      lastFetchedEpoch: entry.lastFetchedEpoch,
+      readCommitted: this.#limits.readCommitted,
+      maxBytes,
+      minOneBatch,
+    }
+    return selector === undefined ? partition.fetch(request) : selector.fetch(partition, request)
+  }
+
+  /**
+   * What counts towards `minBytes`. A read returns whole batches, and ends at its limit, at the end of a segment or where the tail begins.
+   * If more records follow, it counts as full, because waiting would add nothing. (Kafka fills up with a part of the next batch.)
+   */
+  #countReadable({ fetchOffset }: FetchEntry, answer: FetchAnswer, maxBytes: number): number {
+    if (answer.readElsewhere !== undefined) return 0
+    const end = this.#limits.readCommitted ? answer.lastStableOffset : answer.highWatermark
+    const bytes = recordBytesOf(answer)
+    return (answer.records?.next ?? fetchOffset) < end ? Math.max(bytes, maxBytes) : bytes
+  }
+}
+
+function release(answer: FetchAnswer | undefined): void {
+  answer?.records?.release?.()
+}

@@ -1,0 +1,108 @@
+// Builds a Fetch response from the entries that were read.
+
+import type { FetchAnswer } from '../../partition/fetch.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { ResponseInputOf } from '../../protocol/message.ts'
+import type { fetch } from '../../protocol/messages/fetch.ts'
+import type { ClusterView } from '../cluster-view.ts'
+import type { RequestContext } from '../handler.ts'
+import { CurrentLeaders } from '../handlers/current-leaders.ts'
+import type { FetchEntry } from './fetch-entry.ts'
+
+export type FetchResponse = ResponseInputOf<typeof fetch> & {
+  /** Returns the buffers that hold the records to their pool. */
+  readonly release?: (() => void) | undefined
+}
+type PartitionData = FetchResponse['responses'][number]['partitions'][number]
+
+const STORAGE_ERROR_SINCE = 6
+/** KIP-110. */
+const ZSTD_SINCE = 10
+const DIVERGING_EPOCH_SINCE = 12
+/** KIP-951. */
+const CURRENT_LEADER_SINCE = 16
+const NONE: readonly never[] = []
+
+export class FetchResponseBuilder {
+  readonly #cluster: ClusterView
+  readonly #context: RequestContext
+  readonly #readCommitted: boolean
+  readonly #topics: { topic: string; topicId: string; partitions: PartitionData[] }[] = []
+  #releases: (() => void)[] | undefined
+  #leaders: CurrentLeaders | undefined
+
+  constructor(cluster: ClusterView, context: RequestContext, readCommitted: boolean) {
+    this.#cluster = cluster
+    this.#context = context
+    this.#readCommitted = readCommitted
+  }
+
+  add(entry: FetchEntry, answer: FetchAnswer): void {
+    const { topic, topicId, partition } = entry
+    const { records } = answer
+    if (records !== undefined && partition !== undefined) {
+      partition.traffic.fetchedBytes += records.bytes
+      if (records.release !== undefined) (this.#releases ??= []).push(records.release)
+    }
+    const data = this.#partitionData(entry, answer)
+    const last = this.#topics.at(-1)
+    if (last?.topic === topic && last.topicId === topicId) last.partitions.push(data)
+    else this.#topics.push({ topic, topicId, partitions: [data] })
+  }
+
+  build(sessionId: number): FetchResponse {
+    const releases = this.#releases
+    const leaders = this.#context.version >= CURRENT_LEADER_SINCE ? this.#leaders : undefined
+    return {
+      errorCode: ErrorCode.NONE,
+      sessionId,
+      throttleTimeMs: 0,
+      responses: this.#topics,
+      nodeEndpoints: leaders?.endpoints ?? NONE,
+      release: releases && (() => releases.forEach((release) => release())),
+    }
+  }
+
+  #partitionData(entry: FetchEntry, answer: FetchAnswer): PartitionData {
+    const { version } = this.#context
+    const lacksCodec =
+      version < ZSTD_SINCE && entry.partition?.config['compression.type'] === 'zstd'
+    let errorCode = answer.error
+    if (version < STORAGE_ERROR_SINCE && errorCode === ErrorCode.KAFKA_STORAGE_ERROR) {
+      errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER
+    } else if (lacksCodec && errorCode === ErrorCode.NONE) {
+      errorCode = ErrorCode.UNSUPPORTED_COMPRESSION_TYPE
+    }
+    const data: PartitionData = {
+      partitionIndex: entry.index,
+      errorCode,
+      highWatermark: answer.highWatermark,
+      lastStableOffset: answer.lastStableOffset,
+      logStartOffset: answer.logStart,
+      abortedTransactions: this.#readCommitted ? (answer.aborted ?? NONE) : null,
+      records: lacksCodec ? NONE : (answer.records?.chunks ?? NONE),
+    }
+    if (answer.diverging !== undefined && version >= DIVERGING_EPOCH_SINCE) {
+      return { ...data, divergingEpoch: answer.diverging }
+    }
+    if (errorCode !== ErrorCode.NONE) return this.#withLeader(entry, data)
+    if (answer.preferredReplica === undefined) return data
+    return { ...data, preferredReadReplica: answer.preferredReplica }
+  }
+
+  #withLeader(entry: FetchEntry, data: PartitionData): PartitionData {
+    const context = this.#context
+    const leaders = (this.#leaders ??= new CurrentLeaders(this.#cluster, context))
+    const isMisrouted = data.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER
+    if (context.version < CURRENT_LEADER_SINCE) {
+      if (!isMisrouted || !context.keepsComing()) return data
+      // After leaders have changed back and forth, librdkafka may believe that it was told to read from this follower, which Kafka
+      // would let it do. For five minutes, only another preferred replica takes it away.
+      return { ...data, preferredReadReplica: leaders.findOther(entry).leaderId }
+    }
+    if (isMisrouted) return { ...data, currentLeader: leaders.findOther(entry) }
+    // This node may lead, under another epoch.
+    if (data.errorCode !== ErrorCode.FENCED_LEADER_EPOCH) return data
+    return { ...data, currentLeader: leaders.find(entry) }
+  }
+}

@@ -1,0 +1,48 @@
+// When a session must read all of its partitions again.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { TestClock } from '../../partition/testing/fixture.ts'
+import { ANONYMOUS } from '../../security/principal.ts'
+import { type FetchConsumer, FetchScope, RESELECT_MS } from './fetch-scope.ts'
+
+const CONSUMER = {
+  principal: ANONYMOUS,
+  clientHost: 'h',
+  listener: 'l',
+  rack: '',
+  readCommitted: false,
+}
+
+test('reads made for another principal, host, listener, rack or isolation level are void', () => {
+  const clock = new TestClock()
+  const changes: Partial<FetchConsumer>[] = [
+    { principal: { type: 'User', name: 'alice' } },
+    { clientHost: 'other' },
+    { listener: 'other' },
+    { rack: 'other' },
+    { readCommitted: true },
+  ]
+  for (const change of changes) {
+    const scope = new FetchScope()
+    scope.update(CONSUMER, 0, clock)
+    assert.equal(scope.update({ ...CONSUMER }, 0, clock), false)
+    assert.equal(scope.update({ ...CONSUMER, ...change }, 0, clock), true)
+  }
+})
+
+test('only reads for a consumer with a rack expire', () => {
+  for (const rack of ['', 'east']) {
+    const [scope, clock] = [new FetchScope(), new TestClock()]
+    const isVoidAfter = (ms: number): boolean => {
+      clock.ms += ms
+      return scope.update({ ...CONSUMER, rack }, 0, clock)
+    }
+    assert.deepEqual([0, RESELECT_MS - 1, 1, 1].map(isVoidAfter), [
+      false,
+      false,
+      rack !== '',
+      false,
+    ])
+  }
+})

@@ -1,0 +1,38 @@
+// What the result of a read depends on besides the partition and the consumer's position. A session skips its caught-up partitions
+// only while all of this stays the same.
+
+import type { Clock } from '../../env/env.ts'
+import type { Asker } from '../../security/authorizer.ts'
+
+/** The choice of a replica depends on the ISR and on the health of nodes, whose changes no partition reports. */
+export const RESELECT_MS = 250
+
+export interface FetchConsumer extends Asker {
+  readonly rack: string
+  readonly readCommitted: boolean
+}
+
+export class FetchScope {
+  #consumer: FetchConsumer | undefined
+  #metadataVersion = 0
+  #sinceMs = 0
+
+  /** True if earlier reads are void. */
+  update(consumer: FetchConsumer, metadataVersion: number, clock: Clock): boolean {
+    const before = this.#consumer
+    const isSame =
+      before !== undefined &&
+      metadataVersion === this.#metadataVersion &&
+      consumer.principal === before.principal &&
+      consumer.clientHost === before.clientHost &&
+      consumer.listener === before.listener &&
+      consumer.readCommitted === before.readCommitted &&
+      consumer.rack === before.rack &&
+      (consumer.rack === '' || clock.monotonicMs() - this.#sinceMs < RESELECT_MS)
+    if (isSame) return false
+    this.#consumer = consumer
+    this.#metadataVersion = metadataVersion
+    this.#sinceMs = clock.monotonicMs()
+    return before !== undefined
+  }
+}

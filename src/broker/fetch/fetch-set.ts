@@ -1,0 +1,198 @@
+// The partitions of a fetch session, or of one sessionless fetch. Only the *pending* entries are read, so a request costs what has
+// changed since the last response, however many partitions the session has (decision 0050).
+//
+// Invariant: an entry that is neither pending nor forgotten is subscribed to its partition, has nothing to read, and the consumer was
+// sent its current offsets.
+
+import type { Partition } from '../../partition/partition.ts'
+import { ZERO_UUID } from '../../protocol/schema.ts'
+import { FetchEntry, type FetchPosition, recordBytesOf, type TopicRef } from './fetch-entry.ts'
+
+/** The request that is reading a set. */
+export interface SetReader {
+  /** Called from within the log, so it must not read. */
+  onChanged(entry: FetchEntry): void
+  /** Another request of the session has arrived. The reader must detach before it returns. */
+  supersede(): void
+}
+
+export class FetchSet {
+  /** Includes the forgotten entries. */
+  #entries: FetchEntry[] = []
+  #forgottenCount = 0
+  /** By topic, then by partition. Only `update` fills it. */
+  #index: Map<string, Map<number, FetchEntry>> | undefined
+  #pending: FetchEntry[] = []
+  #isSorted = true
+  #nextRank = 0
+  #isSubscribed = false
+  #isRetained = false
+  #reader: SetReader | undefined
+
+  /** Includes the forgotten entries that `prune` has not removed yet. */
+  get size(): number {
+    return this.#entries.length
+  }
+
+  get isEmpty(): boolean {
+    return this.#entries.length === this.#forgottenCount
+  }
+
+  get reader(): SetReader | undefined {
+    return this.#reader
+  }
+
+  /** While a reader is attached, entries are only added, at the end. */
+  get pending(): readonly FetchEntry[] {
+    return this.#pending
+  }
+
+  /** For a sessionless fetch, which never looks its entries up. */
+  add(topic: TopicRef, position: FetchPosition): FetchEntry {
+    const entry = new FetchEntry(this, topic, position.partition)
+    entry.rank = this.#nextRank++
+    entry.seek(position)
+    this.#entries.push(entry)
+    this.markChanged(entry)
+    return entry
+  }
+
+  /** Adds the partitions to a session, or changes their positions. */
+  update(topic: TopicRef, positions: readonly FetchPosition[]): void {
+    if (positions.length === 0) return
+    this.#index ??= new Map()
+    let entries = this.#index.get(keyOf(topic))
+    if (entries === undefined) this.#index.set(keyOf(topic), (entries = new Map()))
+    for (const position of positions) {
+      const entry = entries.get(position.partition)
+      if (entry === undefined) {
+        entries.set(position.partition, this.add(topic, position))
+        continue
+      }
+      if (entry.isForgotten) {
+        entry.isForgotten = false
+        entry.rank = this.#nextRank++
+        this.#forgottenCount--
+      }
+      entry.seek(position)
+      this.markChanged(entry)
+    }
+  }
+
+  forget(topics: readonly (TopicRef & { readonly partitions: readonly number[] })[]): void {
+    if (topics.length === 0) return
+    for (const topic of topics) {
+      const entries = this.#index?.get(keyOf(topic))
+      for (const index of topic.partitions) {
+        const entry = entries?.get(index)
+        if (entry === undefined || entry.isForgotten) continue
+        entry.isForgotten = true
+        entry.isPending = false
+        entry.hasChanged = false
+        entry.markUnsent()
+        this.#forgottenCount++
+      }
+    }
+    this.#pending = this.#pending.filter(isPending)
+  }
+
+  /** Frees the forgotten entries. */
+  prune(): void {
+    if (this.#forgottenCount === 0) return
+    for (const entry of this.#entries) {
+      if (!entry.isForgotten) continue
+      entry.bind(undefined)
+      const entries = this.#index?.get(keyOf(entry))
+      entries?.delete(entry.index)
+      if (entries?.size === 0) this.#index?.delete(keyOf(entry))
+    }
+    this.#entries = this.#entries.filter(({ isForgotten }) => !isForgotten)
+    this.#forgottenCount = 0
+  }
+
+  markChanged(entry: FetchEntry): void {
+    if (entry.hasChanged || entry.isForgotten) return
+    entry.hasChanged = true
+    if (!entry.isPending) {
+      entry.isPending = true
+      const pending = this.#pending
+      if (pending.length > 0 && pending[pending.length - 1]!.rank > entry.rank)
+        this.#isSorted = false
+      pending.push(entry)
+    }
+    this.#reader?.onChanged(entry)
+  }
+
+  /** For a change that the partitions do not report: every entry is read again. */
+  invalidate(): void {
+    for (const entry of this.#entries) this.markChanged(entry)
+  }
+
+  sortPending(): void {
+    if (!this.#isSorted) this.#pending.sort(byRank)
+    this.#isSorted = true
+  }
+
+  /** To be called before each read, so that a change during the read is noticed. */
+  beginRead(entry: FetchEntry, partition: Partition | undefined): void {
+    entry.hasChanged = false
+    entry.bind(partition)
+    if (this.#isSubscribed) entry.subscribe()
+  }
+
+  /** To be called before the reader yields. A sessionless fetch that is answered at once never subscribes. */
+  subscribe(): void {
+    if (this.#isSubscribed) return
+    this.#isSubscribed = true
+    for (const entry of this.#entries) entry.subscribe()
+  }
+
+  /** Stops following the partitions, so the next request reads all of them. */
+  suspend(): void {
+    if (!this.#isSubscribed) return
+    this.#isSubscribed = false
+    for (const entry of this.#entries) entry.bind(undefined)
+    if (this.#isRetained) this.invalidate()
+  }
+
+  /** The set belongs to a session from now on, and outlives its reader. */
+  retain(): void {
+    this.#isRetained = true
+  }
+
+  /** The session has ended. A request that is still waiting keeps its subscriptions until it detaches. */
+  release(): void {
+    this.#isRetained = false
+    if (this.#reader === undefined) this.suspend()
+  }
+
+  attach(reader: SetReader): void {
+    this.#reader = reader
+  }
+
+  detach(): void {
+    this.#reader = undefined
+    if (this.#isRetained) this.subscribe()
+    else this.suspend()
+  }
+
+  /** The answers of the pending entries are being sent. A partition that returned records goes last, so that none starves. */
+  markSent(readCommitted: boolean): void {
+    if (!this.#isRetained) return
+    for (const entry of this.#pending) {
+      const { answer } = entry
+      if (answer === undefined) continue
+      entry.markSent(answer)
+      entry.isPending = !entry.isCaughtUp(readCommitted)
+      entry.answer = undefined
+      if (recordBytesOf(answer) === 0) continue
+      entry.rank = this.#nextRank++
+      this.#isSorted = false
+    }
+    this.#pending = this.#pending.filter(isPending)
+  }
+}
+
+const isPending = (entry: FetchEntry): boolean => entry.isPending
+const byRank = (a: FetchEntry, b: FetchEntry): number => a.rank - b.rank
+const keyOf = ({ topic, topicId }: TopicRef): string => (topicId === ZERO_UUID ? topic : topicId)

@@ -1,0 +1,44 @@
+// Test support: a sessionless fetch of some partitions from offset 0, without a broker.
+
+import type { TestContext } from 'node:test'
+import { nodeEnv } from '../../env/node/node-env.ts'
+import type { Partition } from '../../partition/partition.ts'
+import { Deadlines } from '../deadlines.ts'
+import { type FetchLimits, FetchOperation } from '../fetch/fetch-operation.ts'
+import { FetchSet } from '../fetch/fetch-set.ts'
+
+const LIMITS: FetchLimits = {
+  maxWaitMs: 60_000,
+  remoteWaitMs: 60_000,
+  minBytes: 1,
+  maxBytes: 1 << 20,
+  readCommitted: false,
+}
+
+export function fetchOf(
+  t: TestContext,
+  partitions: readonly Partition[],
+  options: Partial<FetchLimits> & { readonly partitionMaxBytes?: number } = {},
+) {
+  const env = nodeEnv()
+  const longPolls = new Deadlines(env)
+  t.after(() => longPolls.close())
+  const { partitionMaxBytes = 1 << 20, ...limits } = options
+  const position = {
+    fetchOffset: 0,
+    partitionMaxBytes,
+    currentLeaderEpoch: -1,
+    lastFetchedEpoch: -1,
+  }
+  const set = new FetchSet()
+  partitions.forEach((topic, partition) => set.add(topic, { ...position, partition }))
+  const operation = new FetchOperation({
+    services: { env, longPolls },
+    set,
+    limits: { ...LIMITS, ...limits },
+    source: { revalidate: () => {}, finder: () => ({ find: ({ index }) => partitions[index]! }) },
+  })
+  const answers = () => set.pending.flatMap(({ answer }) => answer ?? [])
+  const run = () => operation.run()?.then(answers) ?? answers()
+  return { fetch: { run, abort: () => operation.abort() }, longPolls }
+}
