@@ -2,7 +2,7 @@
 
 import { Level } from '../base/format-level.ts'
 import { Metrics } from '../base/metrics/registry.ts'
-import type { Calls } from '../cluster/calls.ts'
+import type { Rpc } from '../cluster/rpc.ts'
 import { internalTopic } from '../controller/internal-topics.ts'
 import {
   levelOf,
@@ -21,7 +21,7 @@ import { inRounds } from './group-metadata.ts'
 import type { Services } from './services.ts'
 
 type Parts = Pick<Services, 'env' | 'host' | 'controller' | 'partitions' | 'producerIds'> & {
-  readonly calls?: Pick<Calls, 'call' | 'handle'> | undefined
+  readonly calls?: Pick<Rpc, 'call' | 'handle'> | undefined
   readonly metrics?: Metrics | undefined
 }
 

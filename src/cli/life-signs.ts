@@ -4,7 +4,7 @@
 // since whoever starts one machine after the other would never come to the next.
 //
 // It lives as long as its event loop turns. A disk that does not answer is no reason to be killed: the node has handed over what it led
-// (cluster/fitness.ts), and another process would wait for the same disk. A failed sync ends the process anyway.
+// (cluster/disk-health.ts), and another process would wait for the same disk. A failed sync ends the process anyway.
 
 import type { Readiness } from '../admin/cluster-admin.ts'
 import type { Clock, Logger, Timer, Timers } from '../env/env.ts'

@@ -12,8 +12,8 @@ import type { Connection, NetAddress } from '../env/network.ts'
 import { ProtocolError } from '../protocol/errors.ts'
 import { Reader } from '../protocol/reader.ts'
 import type { Store } from '../storage/store.ts'
-import { Calls } from './calls.ts'
-import { Fitness } from './fitness.ts'
+import { Rpc } from './rpc.ts'
+import { DiskHealth } from './disk-health.ts'
 import type { Formation } from './formation.ts'
 import { FrameKind } from './frame-kinds.ts'
 import { Liveness } from './liveness/liveness.ts'
@@ -88,12 +88,12 @@ export class ClusterNode {
   readonly nodeId: NodeId
   readonly bootId: string
   readonly store: ClusterNodeOptions['store']
-  readonly calls: Calls
+  readonly calls: Rpc
   readonly stopOrder: StopOrder
   readonly #levels: PeerLevels
   readonly #upSinceMs = new Map<NodeId, number>()
   #peers: readonly NodeId[]
-  #fitness: Fitness | undefined
+  #diskHealth: DiskHealth | undefined
   #transport: Transport | undefined
   #liveness: Liveness | undefined
   #formation: Formation | undefined
@@ -106,7 +106,7 @@ export class ClusterNode {
     this.store = store
     this.#peers = peers
     this.bootId = Buffer.from(env.random.bytes(16)).toString('base64url')
-    this.calls = new Calls({
+    this.calls = new Rpc({
       timers: env.timers,
       send: (to, frame) => this.#hasRoomForCall(to) && this.send(to, 'control', frame),
     })
@@ -160,7 +160,7 @@ export class ClusterNode {
         },
       },
     })
-    this.#fitness = this.#watchDisk(env, handlers)
+    this.#diskHealth = this.#watchDisk(env, handlers)
     liveness.start()
   }
 
@@ -179,21 +179,21 @@ export class ClusterNode {
         },
         onPeerDown: (peer) => {
           this.calls.peerDown(peer)
-          this.#fitness?.peerDown(peer)
+          this.#diskHealth?.peerDown(peer)
           handlers.onPeerDown(peer)
         },
         onClaim: (group, leader, epoch) => handlers.onClaim(group, leader, epoch),
         onClaimGone: (group, leader) => handlers.onClaimGone(group, leader),
         onHigherEpoch: (group, epoch, from) => handlers.onHigherEpoch(group, epoch, from),
         epochOf: (group) => handlers.epochOf(group),
-        onStatus: (peer, status) => this.#fitness?.onStatus(peer, status),
+        onStatus: (peer, status) => this.#diskHealth?.onStatus(peer, status),
       },
     })
   }
 
   /** Law R8: unfit, it does not campaign; unfit or full, it hands over as long as it leads anything. */
-  #watchDisk({ clock, timers }: Env, handlers: ClusterHandlers): Fitness {
-    const fitness = new Fitness({
+  #watchDisk({ clock, timers }: Env, handlers: ClusterHandlers): DiskHealth {
+    const diskHealth = new DiskHealth({
       clock,
       timers,
       flush: () => this.store.flush(),
@@ -203,8 +203,8 @@ export class ClusterNode {
       onHandOver: () => handlers.onHandOver(),
       say: (status) => this.#liveness?.setStatus(status),
     })
-    fitness.start()
-    return fitness
+    diskHealth.start()
+    return diskHealth
   }
 
   // ── The other nodes ─────────────────────────────────────────────────────────────────────────────────────────────────
@@ -304,23 +304,23 @@ export class ClusterNode {
 
   /** Whether this node may campaign (law R8). */
   get fit(): boolean {
-    return this.#fitness?.fit ?? true
+    return this.#diskHealth?.fit ?? true
   }
 
   /** How long a sync of this node's disk takes at present. */
   get syncMs(): number {
-    return this.#fitness?.syncMs ?? 0
+    return this.#diskHealth?.syncMs ?? 0
   }
 
   /** Peers that are up and refuse producers because their disk is full. */
   get fullPeers(): ReadonlySet<NodeId> {
-    return this.#fitness?.fullPeers ?? NO_PEERS
+    return this.#diskHealth?.fullPeers ?? NO_PEERS
   }
 
   /** Fit to take a leadership: up, its disk answers and has room (law R8). */
   isFit(node: NodeId): boolean {
-    if (node === this.nodeId) return this.#fitness?.mayTakeOver ?? true
-    return this.isUp(node) && (this.#fitness?.mayPeerTakeOver(node) ?? true)
+    if (node === this.nodeId) return this.#diskHealth?.mayTakeOver ?? true
+    return this.isUp(node) && (this.#diskHealth?.mayPeerTakeOver(node) ?? true)
   }
 
   /**
@@ -328,7 +328,9 @@ export class ClusterNode {
    * led.
    */
   takesReplicas(node: NodeId): boolean {
-    return node === this.nodeId ? !this.store.suspect : this.#fitness?.isPeerTrusted(node) === true
+    return node === this.nodeId
+      ? !this.store.suspect
+      : this.#diskHealth?.isPeerTrusted(node) === true
   }
 
   mayLead(node: NodeId): boolean {
@@ -336,18 +338,18 @@ export class ClusterNode {
   }
 
   get leaves(): boolean {
-    return this.#fitness?.leaves ?? false
+    return this.#diskHealth?.leaves ?? false
   }
 
   /** This node is about to stop: from now on it takes no leadership. */
   leave(): void {
     this.stopOrder.leave()
-    this.#fitness?.leave()
+    this.#diskHealth?.leave()
   }
 
   /** It is needed after all, so it may lead again; others still do without it. */
   stay(): void {
-    this.#fitness?.stay()
+    this.#diskHealth?.stay()
   }
 
   // ── How the cluster forms ───────────────────────────────────────────────────────────────────────────────────────────
@@ -388,7 +390,7 @@ export class ClusterNode {
   }
 
   async close(): Promise<void> {
-    this.#fitness?.close()
+    this.#diskHealth?.close()
     this.#levels.close()
     this.calls.close()
     this.#liveness?.close()

@@ -7,7 +7,7 @@ export const FrameKind = {
   GROUP: 2,
   /** A replica that was asked for before it was here is here now. */
   GROUP_HERE: 3,
-  /** A call between nodes and its answer (`calls.ts`). */
+  /** A call between nodes and its answer (`rpc.ts`). */
   CALL: 4,
   ANSWER: 5,
   /** A cluster that is forming (`formation.ts`). */

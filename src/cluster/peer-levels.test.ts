@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
-import { CallError, type CallHandler } from './calls.ts'
+import { CallError, type CallHandler } from './rpc.ts'
 import { CallMethod } from './methods.ts'
 import { PeerLevels } from './peer-levels.ts'
 import { ManualTimers, settled } from './testing/manual-timers.ts'

@@ -6,7 +6,7 @@ import { Level, type LevelRange } from '../base/format-level.ts'
 import type { Clock, Timer, Timers } from '../env/env.ts'
 import { decodeVersioned, encodeVersioned, versioned } from '../protocol/message.ts'
 import { field, int16, int64, string } from '../protocol/schema.ts'
-import { type Calls, isNoMethod } from './calls.ts'
+import { type Rpc, isNoMethod } from './rpc.ts'
 import { CallMethod, LAST_CALL_METHOD } from './methods.ts'
 
 /** What a process says of itself. */
@@ -47,7 +47,7 @@ const buildMessage = versioned({
 export interface PeerLevelsOptions {
   readonly clock: Clock
   readonly timers: Timers
-  readonly calls: Pick<Calls, 'handle' | 'call'>
+  readonly calls: Pick<Rpc, 'handle' | 'call'>
   readonly own: {
     readonly levels: LevelRange
     readonly version: string

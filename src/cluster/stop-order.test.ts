@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { asNodeId, type NodeId } from '../base/brand.ts'
-import { CallError, type CallHandler } from './calls.ts'
+import { CallError, type CallHandler } from './rpc.ts'
 import { CallMethod } from './methods.ts'
 import { StopOrder } from './stop-order.ts'
 

@@ -5,7 +5,7 @@
 import type { NodeId } from '../base/brand.ts'
 import { decodeVersioned, encodeVersioned, versioned } from '../protocol/message.ts'
 import { array, bool, field, int32, int64 } from '../protocol/schema.ts'
-import { CallError, type Calls } from './calls.ts'
+import { CallError, type Rpc } from './rpc.ts'
 import { CallMethod } from './methods.ts'
 
 const ANSWER_MS_MAX = 1_000
@@ -37,7 +37,7 @@ interface Said extends Stopping {
 export interface StopOrderOptions {
   readonly nodeId: NodeId
   readonly peers: () => readonly NodeId[]
-  readonly calls: Pick<Calls, 'handle' | 'call'>
+  readonly calls: Pick<Rpc, 'handle' | 'call'>
   readonly isUp: (peer: NodeId) => boolean
   /** Of the process that is connected. */
   readonly bootIdOf: (peer: NodeId) => string | undefined

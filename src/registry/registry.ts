@@ -2,7 +2,7 @@
 // and waits out elections. A node needs no replica to answer.
 
 import type { NodeId } from '../base/brand.ts'
-import { CallError } from '../cluster/calls.ts'
+import { CallError } from '../cluster/rpc.ts'
 import { CallMethod } from '../cluster/methods.ts'
 import { Limiter } from '../env/limiter.ts'
 import type { ReplicatedLog } from '../replicated/replicated-log.ts'

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId, asNodeId, asOffset } from '../base/brand.ts'
-import type { CallHandler, Calls } from '../cluster/calls.ts'
+import type { CallHandler, Rpc } from '../cluster/rpc.ts'
 import { ManualTimers } from '../cluster/testing/manual-timers.ts'
 import { CatchUpThrottle, UNTHROTTLED } from './catch-up-throttle.ts'
 import { CatchUps } from './catch-ups.ts'
@@ -17,7 +17,7 @@ const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 function loopback() {
   const handlers = new Map<number, CallHandler>()
   const sent: [number, string, string][] = []
-  const calls: Pick<Calls, 'call' | 'handle'> = {
+  const calls: Pick<Rpc, 'call' | 'handle'> = {
     handle: (method, handler) => void handlers.set(method, handler),
     call: async (_, method, body) => {
       const response = await handlers.get(method)!(one, body)

@@ -8,7 +8,7 @@
 // Groups that have to wait are served in FIFO order, one append each, so a small partition is not starved by a large one.
 
 import type { LogId, NodeId } from '../base/brand.ts'
-import { CallError, type Calls } from '../cluster/calls.ts'
+import { CallError, type Rpc } from '../cluster/rpc.ts'
 import { CallMethod } from '../cluster/methods.ts'
 import type { Clock, Timer, Timers } from '../env/env.ts'
 import { Reader } from '../protocol/reader.ts'
@@ -52,7 +52,7 @@ export interface Permit {
 
 export interface CatchUpThrottleOptions {
   readonly env: { readonly clock: Clock; readonly timers: Timers }
-  readonly calls: Pick<Calls, 'call' | 'handle'>
+  readonly calls: Pick<Rpc, 'call' | 'handle'>
   /** Whether the node's build answers requests for credit. */
   readonly grantsCredit: (node: NodeId) => boolean
   readonly failed: (what: string, error: unknown) => void

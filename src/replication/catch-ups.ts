@@ -2,7 +2,7 @@
 // those of the whole cluster.
 
 import type { LogId, NodeId, Offset } from '../base/brand.ts'
-import { CallError, type Calls } from '../cluster/calls.ts'
+import { CallError, type Rpc } from '../cluster/rpc.ts'
 import { CallMethod } from '../cluster/methods.ts'
 import type { SegmentInfo } from '../storage/store.ts'
 
@@ -23,7 +23,7 @@ export interface CatchUp {
 }
 
 export interface CatchUpsOptions {
-  readonly calls: Pick<Calls, 'call' | 'handle'>
+  readonly calls: Pick<Rpc, 'call' | 'handle'>
   /** The other nodes that are up and know the RPC. */
   readonly peers: () => readonly NodeId[]
   readonly local: () => readonly CatchUp[]

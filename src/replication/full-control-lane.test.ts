@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
 import { Simulation } from '../env/sim/simulation.ts'
-import { CallError } from '../cluster/calls.ts'
+import { CallError } from '../cluster/rpc.ts'
 import { SimGroup } from './testing/sim-members.ts'
 
 test('an acknowledgement that finds the control lane full arrives all the same', async () => {

@@ -17,7 +17,7 @@ import { Writer } from '../protocol/writer.ts'
 import type { InstallRequest } from '../raft/messages.ts'
 import { summarizeBatches } from '../records/batch-header.ts'
 import { StoreError, type StoredLog } from '../storage/store.ts'
-import { CallError, type Calls } from '../cluster/calls.ts'
+import { CallError, type Rpc } from '../cluster/rpc.ts'
 import type { RaftGroup } from './group.ts'
 import { readGroupId } from './group-id.ts'
 import { CallMethod } from '../cluster/methods.ts'
@@ -32,7 +32,7 @@ const HEALING_MAX = 2
 
 export interface HealingOptions {
   readonly env: Pick<Env, 'timers'> & { readonly log?: Logger }
-  readonly calls: Pick<Calls, 'call' | 'handle'>
+  readonly calls: Pick<Rpc, 'call' | 'handle'>
   readonly groupOf: (id: LogId) => RaftGroup | undefined
   /** A leader whose bytes are damaged hands over to a follower that can take it, if there is one. */
   readonly handOver: (group: RaftGroup) => void

@@ -11,7 +11,7 @@ import {
   type NodeId,
 } from '../base/brand.ts'
 import { Writer } from '../protocol/writer.ts'
-import { CallError, type CallHandler } from '../cluster/calls.ts'
+import { CallError, type CallHandler } from '../cluster/rpc.ts'
 import { LeaderTransfers, type TransferOutcome } from './leader-transfers.ts'
 import { at } from './testing/fake-log.ts'
 import { LoneGroup } from './testing/lone-group.ts'

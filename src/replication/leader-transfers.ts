@@ -8,7 +8,7 @@ import { ProtocolError } from '../protocol/errors.ts'
 import { Reader } from '../protocol/reader.ts'
 import { Writer } from '../protocol/writer.ts'
 import type { RaftTiming } from '../raft/raft.ts'
-import { CallError, type Calls } from '../cluster/calls.ts'
+import { CallError, type Rpc } from '../cluster/rpc.ts'
 import type { RaftGroup } from './group.ts'
 import { readGroupId } from './group-id.ts'
 import { CallMethod } from '../cluster/methods.ts'
@@ -28,7 +28,7 @@ export interface TransferNode {
   readonly nodeId: NodeId
   readonly clock: Clock
   readonly timers: Timers
-  readonly calls: Pick<Calls, 'call' | 'handle'>
+  readonly calls: Pick<Rpc, 'call' | 'handle'>
   /** How long a group lets a transfer take. */
   readonly timing: Pick<RaftTiming, 'transferMs'>
   get(id: LogId): RaftGroup | undefined

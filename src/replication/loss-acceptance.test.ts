@@ -12,7 +12,7 @@ import {
   type Offset,
 } from '../base/brand.ts'
 import { Prng } from '../env/sim/prng.ts'
-import { CallError, type CallHandler } from '../cluster/calls.ts'
+import { CallError, type CallHandler } from '../cluster/rpc.ts'
 import type { RaftGroup } from './group.ts'
 import { LossAcceptance } from './loss-acceptance.ts'
 import { CallMethod } from '../cluster/methods.ts'

@@ -8,7 +8,7 @@
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
 import type { Voter } from '../base/voter.ts'
 import type { Random } from '../env/env.ts'
-import { CallError, type Calls } from '../cluster/calls.ts'
+import { CallError, type Rpc } from '../cluster/rpc.ts'
 import type { Formation } from '../cluster/formation.ts'
 import type { RaftGroup } from './group.ts'
 import {
@@ -30,7 +30,7 @@ export interface LossAcceptanceOptions {
   /** All nodes of the cluster, this one included. */
   readonly nodes: readonly NodeId[] | (() => readonly NodeId[])
   readonly random: Random
-  readonly calls: Pick<Calls, 'call' | 'handle'>
+  readonly calls: Pick<Rpc, 'call' | 'handle'>
   readonly groupOf: (id: LogId) => RaftGroup | undefined
   /** Resolves when everything that was accepted here is durable. */
   readonly flush: () => Promise<void>

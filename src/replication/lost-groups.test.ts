@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId, asNodeId, type LogId, type NodeId } from '../base/brand.ts'
-import { CallError, type CallHandler } from '../cluster/calls.ts'
+import { CallError, type CallHandler } from '../cluster/rpc.ts'
 import { encodeDescriptor } from './descriptor.ts'
 import { LostGroups } from './lost-groups.ts'
 import { FakeLog } from './testing/fake-log.ts'

@@ -4,7 +4,7 @@
 import type { LogId, NodeId } from '../base/brand.ts'
 import type { Voter } from '../base/voter.ts'
 import { VoterSet } from '../base/voter-set.ts'
-import { CallError, type Calls } from '../cluster/calls.ts'
+import { CallError, type Rpc } from '../cluster/rpc.ts'
 import { decodeDescriptor } from './descriptor.ts'
 import { CallMethod } from '../cluster/methods.ts'
 import type { Store, StoredLog } from '../storage/store.ts'
@@ -13,7 +13,7 @@ const ANSWER_MS_MAX = 1_000
 
 export interface LostGroupsOptions {
   readonly nodeId: NodeId
-  readonly calls: Pick<Calls, 'call' | 'handle'>
+  readonly calls: Pick<Rpc, 'call' | 'handle'>
   readonly store: Pick<Store, 'get'>
 }
 

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId, type NodeId } from '../base/brand.ts'
-import { CallError, type CallHandler } from '../cluster/calls.ts'
+import { CallError, type CallHandler } from '../cluster/rpc.ts'
 import { QuorumDescriptions } from './quorum.ts'
 import { LoneGroup } from './testing/lone-group.ts'
 import { ManualTimers } from '../cluster/testing/manual-timers.ts'

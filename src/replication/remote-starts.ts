@@ -3,7 +3,7 @@
 // If the node can't read them, the learner copies the leader's whole local log.
 
 import { asOffset, type LogId, type NodeId, type Offset } from '../base/brand.ts'
-import { CallError, type Calls } from '../cluster/calls.ts'
+import { CallError, type Rpc } from '../cluster/rpc.ts'
 import { CallMethod } from '../cluster/methods.ts'
 import { Reader } from '../protocol/reader.ts'
 import { Writer } from '../protocol/writer.ts'
@@ -15,7 +15,7 @@ const TIMEOUT_MS = 60_000
 const NOT_OPEN = -1
 
 export interface RemoteStartsOptions {
-  readonly calls: Pick<Calls, 'call' | 'handle'>
+  readonly calls: Pick<Rpc, 'call' | 'handle'>
   /** How far this node can read the range from the bucket. Undefined: its replica is not open yet. */
   readonly verify: (log: LogId, range: SegmentRange) => Promise<Offset> | undefined
 }

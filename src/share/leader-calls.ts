@@ -2,7 +2,7 @@
 // resume those that a group owes, and for the figures that only the leader has. A request to this node itself takes no RPC.
 
 import type { NodeId } from '../base/brand.ts'
-import { CallError } from '../cluster/calls.ts'
+import { CallError } from '../cluster/rpc.ts'
 import { CallMethod } from '../cluster/methods.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { decodeVersioned, encodeVersioned, type ValueOf, versioned } from '../protocol/message.ts'

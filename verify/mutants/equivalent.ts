@@ -55,7 +55,7 @@ export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
   'sending.ts /append always: log.holds(prev)':
     'where the logs are taken to agree was a position of this log when it was found; of those it loses only what lies ' +
     'below its start, which is asked first',
-  'fitness.ts /Fitness/answered only STALLED_MS_MAX: Math.min(2 * this.#stalledMs, STALLED_MS_MAX)':
+  'disk-health.ts /DiskHealth/answered only STALLED_MS_MAX: Math.min(2 * this.#stalledMs, STALLED_MS_MAX)':
     'twice the least is the most: the bound holds should either be changed',
   'formation.ts /Formation/makeOwn always: error instanceof Error':
     'whatever writes a cluster down fails with an Error',

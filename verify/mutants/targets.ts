@@ -90,7 +90,7 @@ const STORAGE: Target = {
 }
 
 /** Not what only moves bytes between nodes. */
-const CLUSTER = /^(?!(calls|frame-kinds|methods)\.)/
+const CLUSTER = /^(?!(rpc|frame-kinds|methods)\.)/
 const REPLICATION = /^(?!(descriptor|group-codec|group-id|options|observer)\.)/
 
 const RAFT: Target = {

@@ -14,8 +14,16 @@ export interface BothBuilds {
   readonly released: Tables
 }
 
+type Replacements = readonly (readonly [today: RegExp, released: string])[]
+
+/** Modules and classes that had other names in all releases so far. */
+const RENAMED: Replacements = [
+  [/\{ Rpc \}(.*)\/rpc\.ts/g, '{ Calls as Rpc }$1/calls.ts'],
+  [/\{ DiskHealth \}(.*)\/disk-health\.ts/g, '{ Fitness as DiskHealth }$1/fitness.ts'],
+]
+
 /** Where a module lay in the first release, by where it lies today: the first that fits counts. */
-const MOVED: readonly (readonly [RegExp, string])[] = [
+const MOVED: Replacements = [
   [/\/src\/cluster\/frame-kinds\.ts/g, '/src/multiraft/frames.ts'],
   [/\/src\/replication\/lost-groups\.ts/g, '/src/server/lost-groups.ts'],
   [/\/src\/admin\/metrics\//g, '/src/server/metrics/'],
@@ -30,9 +38,8 @@ export async function bothBuilds(release: Release): Promise<BothBuilds> {
   try {
     const tables = path.join(copy, 'released', 'formats')
     cpSync(path.join(import.meta.dirname, 'formats'), tables, { recursive: true })
-    if (release === FIRST_RELEASE) {
-      for (const name of readdirSync(tables)) findReleased(path.join(tables, name))
-    }
+    const replacements = release === FIRST_RELEASE ? [...RENAMED, ...MOVED] : RENAMED
+    for (const name of readdirSync(tables)) findReleased(path.join(tables, name), replacements)
     const loaded: unknown = await import(pathToFileURL(path.join(tables, 'all.ts')).href)
     return { today, released: loaded as Tables }
   } finally {
@@ -40,8 +47,8 @@ export async function bothBuilds(release: Release): Promise<BothBuilds> {
   }
 }
 
-function findReleased(table: string): void {
+function findReleased(table: string, replacements: Replacements): void {
   let text = readFileSync(table, 'utf8')
-  for (const [today, released] of MOVED) text = text.replace(today, released)
+  for (const [today, released] of replacements) text = text.replace(today, released)
   writeFileSync(table, text)
 }

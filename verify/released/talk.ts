@@ -4,7 +4,7 @@ import { asNodeId, type NodeId } from '../../src/base/brand.ts'
 import { ManualTimers } from '../../src/cluster/testing/manual-timers.ts'
 import type { Tables } from './both-builds.ts'
 
-type Calls = InstanceType<Tables['Calls']>
+type Rpc = InstanceType<Tables['Rpc']>
 
 const FRAMES_MAX = 100
 
@@ -22,7 +22,7 @@ export async function talk(asking: Tables, serving: Tables, which: number): Prom
   const heard: unknown[] = []
   const timers = new ManualTimers()
   const endless = Promise.withResolvers<never>()
-  const deliver = (chunks: readonly Uint8Array[], from: NodeId, to: Calls, build: Tables): true => {
+  const deliver = (chunks: readonly Uint8Array[], from: NodeId, to: Rpc, build: Tables): true => {
     const frame = Buffer.concat(chunks)
     said.push(frame)
     if (said.length > FRAMES_MAX) {
@@ -35,18 +35,18 @@ export async function talk(asking: Tables, serving: Tables, which: number): Prom
     return true
   }
   const one = asNodeId(1)
-  const others = new Map<NodeId, Calls>()
-  const other = (node: NodeId): Calls => {
+  const others = new Map<NodeId, Rpc>()
+  const other = (node: NodeId): Rpc => {
     const known = others.get(node)
     if (known !== undefined) return known
     const send = (_: NodeId, frame: readonly Uint8Array[]): true =>
       deliver(frame, node, here, asking)
-    const calls = new serving.Calls({ timers, send })
+    const calls = new serving.Rpc({ timers, send })
     others.set(node, calls)
     serving.conversations[which]!.serve(calls, (what) => heard.push(what))
     return calls
   }
-  const here: Calls = new asking.Calls({
+  const here: Rpc = new asking.Rpc({
     timers,
     send: (to, frame) => deliver(frame, one, other(to), serving),
   })

@@ -7,13 +7,13 @@ import type { MetadataView } from '../../controller/metadata-view.ts'
 import { logIdOf } from '../../controller/metadata-image.ts'
 import type { Timers } from '../../env/env.ts'
 import { Measured } from '../../env/measured.ts'
-import { CallError, type Calls } from '../../cluster/calls.ts'
+import { CallError, type Rpc } from '../../cluster/rpc.ts'
 import { CallMethod } from '../../cluster/methods.ts'
 import type { RaftLogHost } from '../../replicated/raft-log-host.ts'
 
 export interface EndOffsetsOptions {
   readonly timers: Timers
-  readonly calls: Calls
+  readonly calls: Rpc
   readonly host: Pick<RaftLogHost, 'get' | 'leaderOf' | 'isUp'>
   readonly controller: Pick<MetadataView, 'image'>
   /** The topics that matter. */

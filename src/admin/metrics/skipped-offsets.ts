@@ -4,7 +4,7 @@
 import type { NodeId } from '../../base/brand.ts'
 import { Level } from '../../base/format-level.ts'
 import type { Pause } from '../../base/metrics/registry.ts'
-import { CallError, type Calls } from '../../cluster/calls.ts'
+import { CallError, type Rpc } from '../../cluster/rpc.ts'
 import { CallMethod } from '../../cluster/methods.ts'
 import { levelOf, logIdOf } from '../../controller/metadata-image.ts'
 import type { MetadataView } from '../../controller/metadata-view.ts'
@@ -24,7 +24,7 @@ export interface ReaderPosition {
 
 export interface SkippedOffsetsOptions {
   readonly timers: Timers
-  readonly calls: Calls
+  readonly calls: Rpc
   readonly host: Pick<RaftLogHost, 'leaderOf'>
   readonly controller: Pick<MetadataView, 'image'>
   readonly partitions: { getById(topicId: string, index: number): Partition | undefined }

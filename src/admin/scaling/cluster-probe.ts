@@ -1,7 +1,7 @@
 // Asks the nodes for their free disk space and for the sizes of the partitions that they lead (`CallMethod.DISK_USAGE`).
 
 import type { LogId, NodeId } from '../../base/brand.ts'
-import { CallError, type Calls } from '../../cluster/calls.ts'
+import { CallError, type Rpc } from '../../cluster/rpc.ts'
 import { CallMethod } from '../../cluster/methods.ts'
 import type { ClusterProbe, DiskUsage } from '../../controller/balance/survey.ts'
 import { DiskError } from '../../env/disk.ts'
@@ -13,7 +13,7 @@ export interface ClusterProbeOptions {
   readonly env: Pick<Env, 'disk' | 'timers'>
   readonly dataDir: string
   readonly host: Pick<LogHost, 'nodeId' | 'get' | 'leaderOf' | 'isUp' | 'isFit'>
-  readonly calls: Pick<Calls, 'call' | 'handle'>
+  readonly calls: Pick<Rpc, 'call' | 'handle'>
   /** Whether the peer's build has the RPC. */
   readonly knowsMethod: (peer: NodeId, method: number) => boolean
   readonly isTrusted: (nodeId: NodeId) => boolean

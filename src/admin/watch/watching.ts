@@ -11,7 +11,7 @@ import { asNodeId, type NodeId } from '../../base/brand.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
 import type { Env } from '../../env/env.ts'
 import { Measured } from '../../env/measured.ts'
-import { CallError, type Calls } from '../../cluster/calls.ts'
+import { CallError, type Rpc } from '../../cluster/rpc.ts'
 import { CallMethod } from '../../cluster/methods.ts'
 
 export interface WatchingOptions {
@@ -20,7 +20,7 @@ export interface WatchingOptions {
   readonly metrics: Metrics
   readonly dataDir: string
   readonly admin: ClusterAdmin
-  readonly calls: Calls
+  readonly calls: Rpc
   readonly events: EventLog
 }
 

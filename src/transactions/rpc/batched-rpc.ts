@@ -3,7 +3,7 @@
 
 import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
-import { CallError, type Calls } from '../../cluster/calls.ts'
+import { CallError, type Rpc } from '../../cluster/rpc.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import { decodeVersioned, encodeVersioned, join } from '../../protocol/message.ts'
@@ -19,7 +19,7 @@ export interface BatchedRpcsOptions {
   readonly env: Pick<Env, 'timers' | 'log'>
   readonly nodeId: NodeId
   /** Absent where there are no other nodes. */
-  readonly calls: Pick<Calls, 'call' | 'handle'> | undefined
+  readonly calls: Pick<Rpc, 'call' | 'handle'> | undefined
 }
 
 interface Outbox<Item, Result> {

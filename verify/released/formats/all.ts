@@ -1,6 +1,6 @@
 // The formats of one build: that of the sources beside which this file lies.
 
-import { Calls } from '../../../src/cluster/calls.ts'
+import { Rpc } from '../../../src/cluster/rpc.ts'
 import { FrameKind } from '../../../src/cluster/frame-kinds.ts'
 import { CallMethod } from '../../../src/cluster/methods.ts'
 import { Reader } from '../../../src/protocol/reader.ts'
@@ -14,7 +14,7 @@ import { sent } from './sent.ts'
 import { serverCalls } from './server-calls.ts'
 import { stored } from './stored.ts'
 
-export { CallMethod, Calls, fillDirectory, FrameKind, readDirectory, Reader }
+export { CallMethod, Rpc, fillDirectory, FrameKind, readDirectory, Reader }
 export const configs = { names: configNames, findingProblem, settingProblem }
 export const formats = [
   ...stored,

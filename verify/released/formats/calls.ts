@@ -10,7 +10,7 @@ import {
   type NodeId,
 } from '../../../src/base/brand.ts'
 import type { Timers } from '../../../src/env/env.ts'
-import type { Calls } from '../../../src/cluster/calls.ts'
+import type { Rpc } from '../../../src/cluster/rpc.ts'
 import type { RaftGroup } from '../../../src/replication/group.ts'
 import { Healing } from '../../../src/replication/healing.ts'
 import { LeaderTransfers, type TransferNode } from '../../../src/replication/leader-transfers.ts'
@@ -24,9 +24,9 @@ export interface Conversation {
   readonly name: string
   readonly methods: readonly (keyof typeof CallMethod)[]
   /** As node 1; resolves with what it learns. */
-  ask(calls: Calls): Promise<unknown>
+  ask(calls: Rpc): Promise<unknown>
   /** As any other node; `hear` is told what it understands. */
-  serve(calls: Calls, hear: (what: unknown) => void): void
+  serve(calls: Rpc, hear: (what: unknown) => void): void
   readonly heard: readonly unknown[]
   readonly learned: unknown
 }
@@ -143,7 +143,7 @@ const healings: Conversation = {
     for (const id of ['patched', 'forgotten', 'lacks a snapshot'].map(asLogId)) {
       await new Promise<void>((resolve) => {
         const sick = sickReplica(id, (what) => learned.push(what), resolve)
-        const counted: Pick<Calls, 'call' | 'handle'> = {
+        const counted: Pick<Rpc, 'call' | 'handle'> = {
           handle: () => undefined,
           call: async (...asked) => {
             const answer = await calls.call(...asked)
@@ -230,11 +230,7 @@ const losses: Conversation = {
   ],
 }
 
-function lossAcceptance(
-  nodeId: NodeId,
-  calls: Calls,
-  hear: (what: unknown) => void,
-): LossAcceptance {
+function lossAcceptance(nodeId: NodeId, calls: Rpc, hear: (what: unknown) => void): LossAcceptance {
   const isWhole = nodeId === one
   return new LossAcceptance({
     ...{ nodeId, calls, nodes: [one, two, three], flush: () => Promise.resolve() },

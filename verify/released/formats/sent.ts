@@ -2,7 +2,7 @@
 
 import { asLeaderEpoch, asLogId, asNodeId, asOffset, type LogId } from '../../../src/base/brand.ts'
 import type { Position } from '../../../src/base/position.ts'
-import { Fitness } from '../../../src/cluster/fitness.ts'
+import { DiskHealth } from '../../../src/cluster/disk-health.ts'
 import { decodeGroupMessage, encodeGroupMessage } from '../../../src/replication/group-codec.ts'
 import { readGroupId } from '../../../src/replication/group-id.ts'
 import {
@@ -103,9 +103,9 @@ const fitness = format<Fit>({
   }),
 })
 
-function fitnessOf({ isFull, isSuspect }: Fit, say: (status: Uint8Array) => void): Fitness {
+function fitnessOf({ isFull, isSuspect }: Fit, say: (status: Uint8Array) => void): DiskHealth {
   const time = new ManualTimers()
-  return new Fitness({
+  return new DiskHealth({
     ...{ clock: time, timers: time, say, isFull: () => isFull, isSuspect: () => isSuspect },
     flush: () => Promise.resolve(),
     onChanged: () => undefined,

@@ -3,7 +3,7 @@
 import { asLeaderEpoch, asLogId, asNodeId } from '../../../src/base/brand.ts'
 import { EventLog } from '../../../src/admin/watch/event-log.ts'
 import { createLogger } from '../../../src/env/node/logger.ts'
-import type { Calls } from '../../../src/cluster/calls.ts'
+import type { Rpc } from '../../../src/cluster/rpc.ts'
 import { encodeDescriptor } from '../../../src/replication/descriptor.ts'
 import { ManualTimers } from '../../../src/cluster/testing/manual-timers.ts'
 import { LostGroups, type LostGroupsOptions } from '../../../src/replication/lost-groups.ts'
@@ -89,7 +89,7 @@ const watching: Conversation = {
   ],
 }
 
-async function watchingNode(nodeId: number, calls: Calls) {
+async function watchingNode(nodeId: number, calls: Rpc) {
   const time = new ManualTimers()
   const events = new EventLog(time)
   const log = events.watch(createLogger({ level: 'silent' }))

@@ -24,7 +24,7 @@ const UNFIT = 1
 const FULL = 2
 const SUSPECT = 4
 
-export interface FitnessOptions {
+export interface DiskHealthOptions {
   readonly clock: Clock
   readonly timers: Timers
   /** Resolves when everything that was written is durable. */
@@ -40,8 +40,8 @@ export interface FitnessOptions {
   readonly say: (status: Uint8Array) => void
 }
 
-export class Fitness {
-  readonly #options: FitnessOptions
+export class DiskHealth {
+  readonly #options: DiskHealthOptions
   readonly #unfitPeers = new Set<NodeId>()
   readonly #fullPeers = new Set<NodeId>()
   /** Those that said that what they create is whole. */
@@ -62,7 +62,7 @@ export class Fitness {
   #toldFlags = 0
   #closed = false
 
-  constructor(options: FitnessOptions) {
+  constructor(options: DiskHealthOptions) {
     this.#options = options
   }
 

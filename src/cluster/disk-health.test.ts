@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
-import { Fitness } from './fitness.ts'
+import { DiskHealth } from './disk-health.ts'
 import { ManualTimers } from './testing/manual-timers.ts'
 
 const two = asNodeId(2)
@@ -17,7 +17,7 @@ class Watched {
   stalls = false
   full = false
   suspect = false
-  readonly fitness = new Fitness({
+  readonly diskHealth = new DiskHealth({
     clock: this.time,
     timers: this.time,
     flush: () =>
@@ -41,28 +41,28 @@ class Watched {
 
 test('a disk that answers is asked four times a second, and says nothing after the first word', async () => {
   const watched = new Watched()
-  watched.fitness.start()
+  watched.diskHealth.start()
   await watched.time.pass(5_000)
   assert.deepEqual(watched.takeTrace(), ['say 1 0'])
-  assert.ok(watched.fitness.fit)
+  assert.ok(watched.diskHealth.fit)
 })
 
 test('a disk that does not answer for a second is stalled: said once, handed over until it answers', async () => {
   const watched = new Watched()
   watched.stalls = true
-  watched.fitness.start()
+  watched.diskHealth.start()
   await watched.time.pass(999)
   assert.deepEqual(watched.takeTrace(), ['say 1 0'])
   await watched.time.pass(1)
   assert.deepEqual(watched.takeTrace(), ['say 1 1', 'unfit', 'hand over'])
-  assert.ok(!watched.fitness.fit)
+  assert.ok(!watched.diskHealth.fit)
   await watched.time.pass(500)
   assert.deepEqual(watched.takeTrace(), ['hand over', 'hand over'])
   assert.equal(watched.flushes.length, 1)
   watched.recover()
   await watched.time.pass(0)
   assert.deepEqual(watched.takeTrace(), ['fit'])
-  assert.ok(!watched.fitness.mayTakeOver, 'not at once: it may stall again')
+  assert.ok(!watched.diskHealth.mayTakeOver, 'not at once: it may stall again')
   await watched.time.pass(5_250)
   assert.deepEqual(watched.takeTrace(), ['say 1 0'])
   await watched.time.pass(5_000)
@@ -71,11 +71,11 @@ test('a disk that does not answer for a second is stalled: said once, handed ove
 
 test('a disk that stalls again and again is slow: it is given longer each time, until it has been well for long', async () => {
   const watched = new Watched()
-  watched.fitness.start()
+  watched.diskHealth.start()
   const stall = async (): Promise<number> => {
     watched.stalls = true
     let ms = 0
-    for (; watched.fitness.fit && ms < 10_000; ms += 250) await watched.time.pass(250)
+    for (; watched.diskHealth.fit && ms < 10_000; ms += 250) await watched.time.pass(250)
     watched.recover()
     await watched.time.pass(250)
     return ms - 250
@@ -89,30 +89,30 @@ test('a disk that stalls again and again is slow: it is given longer each time, 
 
 test('how long a flush takes is known, also while it is out', async () => {
   const watched = new Watched()
-  watched.fitness.start()
+  watched.diskHealth.start()
   await watched.time.pass(1_000)
-  assert.equal(watched.fitness.syncMs, 0)
+  assert.equal(watched.diskHealth.syncMs, 0)
   watched.stalls = true
   await watched.time.pass(750)
-  assert.equal(watched.fitness.syncMs, 500)
+  assert.equal(watched.diskHealth.syncMs, 500)
   await watched.time.pass(5_000)
-  assert.equal(watched.fitness.syncMs, 1_000, 'no more is waited for')
+  assert.equal(watched.diskHealth.syncMs, 1_000, 'no more is waited for')
   watched.recover()
   await watched.time.pass(1_000)
-  assert.ok(watched.fitness.syncMs > 800, 'it may be as slow again')
+  assert.ok(watched.diskHealth.syncMs > 800, 'it may be as slow again')
   await watched.time.pass(60_000)
-  assert.ok(watched.fitness.syncMs < 1)
+  assert.ok(watched.diskHealth.syncMs < 1)
   watched.stalls = true
   await watched.time.pass(60_000)
   watched.recover()
   await watched.time.pass(20_000)
-  assert.ok(watched.fitness.syncMs < 100, 'a long stall is forgotten as soon as a short one')
+  assert.ok(watched.diskHealth.syncMs < 100, 'a long stall is forgotten as soon as a short one')
 })
 
 test('a slow disk that stalls again later is given its second again', async () => {
   const watched = new Watched()
   watched.stalls = true
-  watched.fitness.start()
+  watched.diskHealth.start()
   await watched.time.pass(900)
   watched.recover()
   watched.stalls = true
@@ -124,25 +124,25 @@ test('a slow disk that stalls again later is given its second again', async () =
 
 test('a full disk is said, and handed over until it has room; but somebody must lead, so it campaigns', async () => {
   const watched = new Watched()
-  watched.fitness.start()
+  watched.diskHealth.start()
   watched.full = true
   await watched.time.pass(600)
   assert.deepEqual(watched.takeTrace(), ['say 1 0', 'say 1 2', 'hand over', 'hand over'])
-  assert.deepEqual([watched.fitness.fit, watched.fitness.mayTakeOver], [true, false])
+  assert.deepEqual([watched.diskHealth.fit, watched.diskHealth.mayTakeOver], [true, false])
   watched.full = false
   await watched.time.pass(600)
   assert.deepEqual(watched.takeTrace(), ['say 1 0'])
-  assert.ok(watched.fitness.mayTakeOver)
+  assert.ok(watched.diskHealth.mayTakeOver)
 })
 
 test('time in which the process itself stood still says nothing of its disk', async () => {
   const watched = new Watched()
   watched.stalls = true
-  watched.fitness.start()
+  watched.diskHealth.start()
   await watched.time.pass(300)
   watched.time.stand(60_000)
   await watched.time.pass(0)
-  assert.ok(watched.fitness.fit)
+  assert.ok(watched.diskHealth.fit)
   watched.recover()
   await watched.time.pass(0)
   assert.deepEqual(watched.takeTrace(), ['say 1 0'])
@@ -150,21 +150,21 @@ test('time in which the process itself stood still says nothing of its disk', as
 
 test('a node that is about to stop is unfit at once, whatever its disk does', async () => {
   const watched = new Watched()
-  watched.fitness.start()
+  watched.diskHealth.start()
   await watched.time.pass(10)
-  watched.fitness.leave()
+  watched.diskHealth.leave()
   assert.deepEqual(watched.takeTrace(), ['say 1 0', 'say 1 1', 'unfit', 'hand over'])
   await watched.time.pass(300)
-  assert.ok(!watched.fitness.fit)
+  assert.ok(!watched.diskHealth.fit)
 })
 
 test('a node that has ended asks and says nothing any more', async () => {
   const watched = new Watched()
   watched.stalls = true
-  watched.fitness.start()
+  watched.diskHealth.start()
   watched.takeTrace()
-  watched.fitness.close()
-  watched.fitness.leave()
+  watched.diskHealth.close()
+  watched.diskHealth.leave()
   watched.recover()
   await watched.time.pass(5_000)
   assert.deepEqual(watched.takeTrace(), [])
@@ -172,8 +172,8 @@ test('a node that has ended asks and says nothing any more', async () => {
 })
 
 test('a peer is unfit while it says so, in this version or a later one; a new process of it has said nothing', () => {
-  const { fitness } = new Watched()
-  assert.ok(fitness.mayPeerTakeOver(two))
+  const { diskHealth } = new Watched()
+  assert.ok(diskHealth.mayPeerTakeOver(two))
   for (const [status, fit] of [
     [[1, 1], false],
     [[1, 0], true],
@@ -184,34 +184,34 @@ test('a peer is unfit while it says so, in this version or a later one; a new pr
     [[], true],
     [[0, 1], true],
   ] as const) {
-    fitness.onStatus(two, Uint8Array.from(status))
-    assert.equal(fitness.mayPeerTakeOver(two), fit, status.join())
+    diskHealth.onStatus(two, Uint8Array.from(status))
+    assert.equal(diskHealth.mayPeerTakeOver(two), fit, status.join())
   }
-  fitness.onStatus(two, Uint8Array.of(1, 1))
-  assert.ok(fitness.mayPeerTakeOver(asNodeId(3)))
-  fitness.peerDown(two)
-  assert.ok(fitness.mayPeerTakeOver(two))
+  diskHealth.onStatus(two, Uint8Array.of(1, 1))
+  assert.ok(diskHealth.mayPeerTakeOver(asNodeId(3)))
+  diskHealth.peerDown(two)
+  assert.ok(diskHealth.mayPeerTakeOver(two))
 })
 
 test('a node says while what it creates is a suspect; who has not said otherwise is taken for one', async () => {
   const watched = new Watched()
   watched.suspect = true
-  watched.fitness.start()
+  watched.diskHealth.start()
   assert.equal(watched.takeTrace().at(-1), 'say 1 4')
-  assert.ok(watched.fitness.mayTakeOver)
+  assert.ok(watched.diskHealth.mayTakeOver)
   watched.suspect = false
   await watched.time.pass(250)
   assert.deepEqual(watched.takeTrace(), ['say 1 0'])
-  const { fitness } = watched
-  assert.ok(!fitness.isPeerTrusted(two))
+  const { diskHealth } = watched
+  assert.ok(!diskHealth.isPeerTrusted(two))
   for (const [flags, isTrusted] of [
     [4, false],
     [0, true],
     [2, true],
   ] as const) {
-    fitness.onStatus(two, Uint8Array.of(1, flags))
-    assert.equal(fitness.isPeerTrusted(two), isTrusted)
+    diskHealth.onStatus(two, Uint8Array.of(1, flags))
+    assert.equal(diskHealth.isPeerTrusted(two), isTrusted)
   }
-  fitness.peerDown(two)
-  assert.ok(!fitness.isPeerTrusted(two))
+  diskHealth.peerDown(two)
+  assert.ok(!diskHealth.isPeerTrusted(two))
 })

@@ -27,7 +27,7 @@ const noMethod = (method: number): string => `no method ${method} here yet`
 
 export type CallHandler = (from: NodeId, body: Uint8Array) => Promise<Uint8Array>
 
-export interface CallsOptions {
+export interface RpcOptions {
   readonly timers: Timers
   readonly send: (to: NodeId, frame: readonly Uint8Array[]) => boolean
 }
@@ -43,9 +43,9 @@ const CLOSING = 'this node is closing'
 /** Calls that one peer may have in work here. */
 const IN_WORK_MAX = 256
 
-export class Calls {
+export class Rpc {
   readonly #timers: Timers
-  readonly #send: CallsOptions['send']
+  readonly #send: RpcOptions['send']
   readonly #handlers = new Map<number, CallHandler>()
   readonly #pending = new Map<number, Pending>()
   readonly #inWork = new Map<NodeId, number>()
@@ -54,7 +54,7 @@ export class Calls {
   #next = 1
   #closed = false
 
-  constructor(options: CallsOptions) {
+  constructor(options: RpcOptions) {
     this.#timers = options.timers
     this.#send = options.send
   }

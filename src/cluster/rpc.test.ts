@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asNodeId, type NodeId } from '../base/brand.ts'
 import type { Timers } from '../env/env.ts'
 import { Reader } from '../protocol/reader.ts'
-import { CallError, Calls } from './calls.ts'
+import { CallError, Rpc } from './rpc.ts'
 
 const ONE = asNodeId(1)
 const TWO = asNodeId(2)
@@ -19,10 +19,10 @@ class Pair {
   /** Frames wait here while the connection is `held`. */
   readonly held: (() => void)[] = []
   state: 'up' | 'held' | 'down' = 'up'
-  one: Calls = this.#calls(ONE, TWO, () => this.two)
-  readonly two: Calls = this.#calls(TWO, ONE, () => this.one)
+  one: Rpc = this.#calls(ONE, TWO, () => this.two)
+  readonly two: Rpc = this.#calls(TWO, ONE, () => this.one)
 
-  #calls(from: NodeId, peer: NodeId, other: () => Calls): Calls {
+  #calls(from: NodeId, peer: NodeId, other: () => Rpc): Rpc {
     const timers: Timers = {
       after: (_ms, callback) => {
         this.timers.add(callback)
@@ -30,7 +30,7 @@ class Pair {
       },
       soon: () => assert.fail('nothing is soon'),
     }
-    return new Calls({
+    return new Rpc({
       timers,
       send: (to, frame) => {
         assert.equal(to, peer)
