@@ -14,24 +14,24 @@ const WHAT = [
 export function Drain({ node }: { readonly node: NodeStatus }) {
   const { api, done } = useApp()
   const [asking, setAsking] = useState(false)
-  const { nodeId, draining } = node
+  const { nodeId, draining, machine } = node
+  const title = machine === undefined ? `Node ${nodeId}` : `Machine ${machine}`
+  const name = title.toLowerCase()
   const act = async (): Promise<void> => {
     await api.send('POST', '/cluster/drain', { node: nodeId, undo: draining })
     done.say(
-      draining
-        ? `Node ${nodeId} can lead partitions again.`
-        : `Leaderships are moving off node ${nodeId}.`,
+      draining ? `${title} can lead partitions again.` : `Leaderships are moving off ${name}.`,
     )
   }
   return (
     <>
       <button type="button" class="quiet" onClick={() => setAsking(true)}>
         {draining ? 'Undo drain' : 'Drain'}
-        <span class="hidden"> node {nodeId}</span>
+        <span class="hidden"> {name}</span>
       </button>
       {asking && (
         <FormDialog
-          title={draining ? `Undo the drain of node ${nodeId}?` : `Drain node ${nodeId}?`}
+          title={draining ? `Undo the drain of ${name}?` : `Drain ${name}?`}
           action={draining ? 'Undo' : 'Drain'}
           act={act}
           onClose={() => setAsking(false)}

@@ -5,10 +5,47 @@ import { useApp } from '../live/app.ts'
 import { latest, rates } from '../live/history.ts'
 import { useCell } from '../live/use-cell.ts'
 import { bytes, count, duration, many } from '../words/format.ts'
+import { machinesOf } from '../words/quorum.ts'
 import { Drain } from './drain.tsx'
 import { Icon } from './icons.tsx'
 
-export function NodeCard(props: { readonly node: NodeStatus; readonly cluster: ClusterStatus }) {
+/** The cards of all nodes, grouped by machine if there are shards. */
+export function NodeCards({
+  cluster,
+  isStale,
+}: {
+  readonly cluster: ClusterStatus
+  readonly isStale: boolean
+}) {
+  const cards = (nodes: readonly NodeStatus[]) => (
+    <div class={isStale ? 'nodes old' : 'nodes'}>
+      {nodes.map((node) => (
+        <NodeCard key={node.nodeId} node={node} cluster={cluster} />
+      ))}
+    </div>
+  )
+  if (cluster.nodes.every(({ machine }) => machine === undefined)) return cards(cluster.nodes)
+  const machines = machinesOf(cluster.nodes)
+  const sections = machines.map((shards) => {
+    const node = shards.find(({ draining }) => draining) ?? shards[0]!
+    const up = shards.filter((shard) => shard.up).length
+    return (
+      <section key={node.machine} class="machine" aria-label={`Machine ${node.machine}`}>
+        <header>
+          <h2>Machine {node.machine}</h2>
+          <span class="quiet">
+            {up} of {many(shards.length, 'shard')} up
+          </span>
+          {machines.length > 1 && (up > 0 || node.draining) && <Drain node={node} />}
+        </header>
+        {cards(shards)}
+      </section>
+    )
+  })
+  return <>{sections}</>
+}
+
+function NodeCard(props: { readonly node: NodeStatus; readonly cluster: ClusterStatus }) {
   const { node, cluster } = props
   const { live } = useApp()
   const history = useCell(live.history)
@@ -16,6 +53,9 @@ export function NodeCard(props: { readonly node: NodeStatus; readonly cluster: C
   const controls = cluster.controller.leader === node.nodeId
   const cpu = rates(history, [node.nodeId], ({ cpuSeconds }) => cpuSeconds).lines[0]?.at(-1)
   const state = node.up ? (node.draining ? 'draining' : 'up') : 'down'
+  const isSupervised =
+    node.machine !== undefined &&
+    cluster.nodes.some(({ machine, up }) => up && machine === node.machine)
   return (
     <article class={`node ${state}`} aria-label={`Node ${node.nodeId}`}>
       <header>
@@ -39,12 +79,17 @@ export function NodeCard(props: { readonly node: NodeStatus; readonly cluster: C
           <span class="badge behind">{many(node.behind, 'replica')} out of sync</span>
         )}
         {cluster.nodeId === node.nodeId && <span class="badge">serves this page</span>}
-        {cluster.nodes.length > 1 && (node.up || node.draining) && <Drain node={node} />}
+        {node.machine === undefined && cluster.nodes.length > 1 && (node.up || node.draining) && (
+          <Drain node={node} />
+        )}
       </div>
       <Share part={node.leaders} of={cluster.partitions.total} />
       {node.up && stats !== undefined && <Figures stats={stats} cpu={cpu} />}
       {!node.up && node.leaving !== true && (
-        <p class="quiet">Restart it; its replicas catch up automatically.</p>
+        <p class="quiet">
+          {isSupervised ? 'Its supervisor restarts it' : 'Restart it'}; its replicas catch up
+          automatically.
+        </p>
       )}
     </article>
   )

@@ -5,7 +5,7 @@ import { useApp } from '../live/app.ts'
 import { href } from '../live/route.ts'
 import { useCell } from '../live/use-cell.ts'
 import { EventList } from '../parts/event-list.tsx'
-import { NodeCard } from '../parts/node-card.tsx'
+import { NodeCards } from '../parts/node-card.tsx'
 import { Page, Panel } from '../parts/page.tsx'
 import { Reassignments } from '../parts/reassignments.tsx'
 import { Empty, Problem } from '../parts/state.tsx'
@@ -34,11 +34,7 @@ export function Overview() {
   return (
     <Page title="Overview">
       {connection !== 'lost' && <State cluster={cluster} />}
-      <div class={connection === 'lost' ? 'nodes old' : 'nodes'}>
-        {cluster.nodes.map((node) => (
-          <NodeCard key={node.nodeId} node={node} cluster={cluster} />
-        ))}
-      </div>
+      <NodeCards cluster={cluster} isStale={connection === 'lost'} />
       {connection !== 'lost' && isChanging(cluster) && <Reassignments />}
       <Traffic nodes={cluster.nodes.map(({ nodeId }) => nodeId)} />
       <Latest />

@@ -11,12 +11,20 @@ export interface Verdict {
   readonly detail: string
 }
 
+/** The nodes of each machine. Without shards, each node is alone. */
+export function machinesOf(nodes: readonly NodeStatus[]): NodeStatus[][] {
+  const names = nodes.map(({ machine, nodeId }) => machine ?? nodeId)
+  return [...new Set(names)].map((name) => nodes.filter((_, i) => names[i] === name))
+}
+
 export function verdictOf({ nodes, partitions, controller, spareNodes }: ClusterStatus): Verdict {
-  const up = nodes.filter((node) => node.up).length
+  const machines = machinesOf(nodes)
+  const unit = machines.length < nodes.length ? 'machine' : 'node'
+  const up = machines.filter((shards) => shards.every((node) => node.up)).length
   const voters = nodes.filter(({ role }) => role !== 'learner')
   const votersUp = voters.filter((node) => node.up).length
   const majority = Math.floor(voters.length / 2) + 1
-  const headline = nodes.length === 1 ? 'The node is up' : `${up} of ${nodes.length} nodes are up`
+  const headline = headlineOf(machines, { unit, up })
   if (votersUp < majority && voters.length < nodes.length) {
     const ids = voters.map(({ nodeId }) => nodeId).join(', ')
     return {
@@ -52,31 +60,44 @@ export function verdictOf({ nodes, partitions, controller, spareNodes }: Cluster
   }
   return {
     headline,
-    ...outlook(nodes.length, up, { spareVoters: votersUp - majority, spare: spareNodes }),
+    ...outlook(machines.length, up, { unit, spareVoters: votersUp - majority, spare: spareNodes }),
   }
+}
+
+function headlineOf(
+  machines: readonly NodeStatus[][],
+  { unit, up }: { readonly unit: string; readonly up: number },
+): string {
+  const isPartial = machines.some((shards) => new Set(shards.map((node) => node.up)).size > 1)
+  const nodes = machines.flat()
+  if (isPartial) return `${nodes.filter((node) => node.up).length} of ${nodes.length} shards are up`
+  return machines.length === 1 ? `The ${unit} is up` : `${up} of ${machines.length} ${unit}s are up`
 }
 
 /** While writes go on: what more failures would do. `spare`: how many more nodes may fail. */
 function outlook(
   total: number,
   up: number,
-  { spareVoters, spare }: { readonly spareVoters: number; readonly spare: number },
+  {
+    unit,
+    spareVoters,
+    spare,
+  }: { readonly unit: string; readonly spareVoters: number; readonly spare: number },
 ): Pick<Verdict, 'mood' | 'detail'> {
   if (total === 1) {
     return {
-      mood: 'good',
-      detail:
-        'Writes are accepted. A single node has no redundancy: while it is down, nothing is served.',
+      mood: up === 1 ? 'good' : 'warn',
+      detail: `Writes are accepted. A single ${unit} has no redundancy: while it is down, nothing is served.`,
     }
   }
   if (spare === 0) {
     // With enough nodes for another failure, it is a topic that has too few replicas for one.
     const what = spareVoters > 0 ? 'would stop writes to some topics' : 'would stop them'
-    return { mood: 'warn', detail: `Writes are accepted. One more node failure ${what}.` }
+    return { mood: 'warn', detail: `Writes are accepted. One more ${unit} failure ${what}.` }
   }
   const all = up === total
   const number = ['', 'One', 'Two', 'Three'][spare] ?? String(spare)
-  const more = `${number} ${all ? '' : 'more '}${spare === 1 ? 'node' : 'nodes'}`
+  const more = `${number} ${all ? '' : 'more '}${unit}${spare === 1 ? '' : 's'}`
   return {
     mood: all ? 'good' : 'warn',
     detail: `Writes are accepted. ${more} can fail without stopping them.`,

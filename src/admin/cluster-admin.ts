@@ -23,7 +23,7 @@ export interface ClusterAdmin {
   transferLeader(request: TransferRequest): Promise<AdminResult<TransferDone>>
 
   /**
-   * Every leadership leaves that node, paced, and none returns until `undrain`: an intent in the cluster's metadata, which
+   * Every leadership leaves that node's machine, paced, and none returns until `undrain`: an intent in the cluster's metadata, which
    * outlives restarts. Resolves once the intent is committed; `view().nodes` shows how many leaderships are left.
    */
   drain(nodeId: number): Promise<AdminResult<DrainAccepted>>
@@ -87,6 +87,8 @@ export interface SuspectsView {
 export interface NodeView {
   readonly nodeId: number
   readonly rack: string | null
+  /** Equal for the shards of one machine. Absent if no node of the cluster is a shard. */
+  readonly machine?: string
   /** Heard of within the election timeout, by the asked node. */
   readonly up: boolean
   /** Of the running process, as far as known. */

@@ -5,6 +5,7 @@ import type { Metrics } from '../base/metrics/registry.ts'
 import { type SeriesFilter, TEXT_FORMAT_TYPE, textFormat } from '../base/metrics/text-format.ts'
 import type { Env } from '../env/env.ts'
 import type { HttpRequest, HttpResponse } from '../env/http.ts'
+import { mergePages, type ShardMetrics, shardPage } from './metrics/shard-metrics.ts'
 
 export const METRICS_PATH = '/metrics'
 
@@ -16,10 +17,22 @@ const WRITE_CHARACTERS = 64 * 1024
 export function metricsPage(
   metrics: Metrics,
   env: Pick<Env, 'timers' | 'log'>,
+  shard?: ShardMetrics,
 ): (request: Pick<HttpRequest, 'method'>, shows?: SeriesFilter) => HttpResponse {
+  const render = async (shows: SeriesFilter | undefined): Promise<Iterable<string>> => {
+    if (shard === undefined) {
+      await metrics.refresh()
+      return textFormat(metrics, TURN_CHARACTERS, shows)
+    }
+    const pages = await Promise.all([
+      shardPage(metrics, shard.index, env.timers),
+      shard.pagesOfOthers(),
+    ])
+    return mergePages(pages.flat(), shows)
+  }
   return ({ method }, shows) => {
     if (method === 'GET' || method === 'HEAD') {
-      return { status: 200, contentType: TEXT_FORMAT_TYPE, body: pieces(metrics, env, shows) }
+      return { status: 200, contentType: TEXT_FORMAT_TYPE, body: pieces(() => render(shows), env) }
     }
     return {
       status: 405,
@@ -31,14 +44,12 @@ export function metricsPage(
 }
 
 async function* pieces(
-  metrics: Metrics,
+  render: () => Promise<Iterable<string>>,
   { timers, log }: Pick<Env, 'timers' | 'log'>,
-  shows: SeriesFilter | undefined,
 ): AsyncIterable<string> {
   try {
-    await metrics.refresh()
     let text = ''
-    for (const piece of textFormat(metrics, TURN_CHARACTERS, shows)) {
+    for (const piece of await render()) {
       text += piece
       if (text.length >= WRITE_CHARACTERS) {
         yield text

@@ -16,7 +16,7 @@ import type {
   TransferRequest,
   UpgradeDone,
 } from './cluster-admin.ts'
-import type { NodeId } from '../base/brand.ts'
+import { asNodeId, type NodeId } from '../base/brand.ts'
 import { minInSyncOf } from '../base/config/topic-configs.ts'
 import { hostPort } from '../base/hosts.ts'
 import type { ClusterView } from '../broker/cluster-view.ts'
@@ -33,6 +33,7 @@ import {
   type TopicImage,
 } from '../controller/metadata-image.ts'
 import { isLeaving } from '../controller/members/member-image.ts'
+import { machineNameOf } from '../controller/placement.ts'
 import { membershipOf, nodeIdsOf } from '../controller/reassignment/membership.ts'
 import type { Timers } from '../env/env.ts'
 import { Turns } from '../env/turns.ts'
@@ -86,6 +87,7 @@ export class NodeClusterAdmin implements ClusterAdmin {
     const suspects = this.#parts.suspects()
     const { clusterId, brokers, members } = metadata.image
     const voters = this.#parts.metadataVoters()
+    const hasShards = [...members.values()].some(({ machine }) => machine !== null)
     const joining = [...members.keys()].filter((id) => !brokers.has(String(id)))
     return {
       clusterId,
@@ -94,6 +96,7 @@ export class NodeClusterAdmin implements ClusterAdmin {
       nodes: [...brokers.values()].map((broker) => ({
         nodeId: broker.nodeId,
         rack: broker.rack,
+        ...(hasShards ? { machine: machineNameOf(metadata.image, broker.nodeId) } : {}),
         kafka: addressesOf(broker),
         role: voters.includes(broker.nodeId) ? 'voter' : 'learner',
         ...(isLeaving(metadata.image, broker.nodeId) ? { leaving: true } : {}),
@@ -223,18 +226,31 @@ export class NodeClusterAdmin implements ClusterAdmin {
 
   async #setDraining(nodeId: number, draining: boolean): Promise<AdminResult<DrainAccepted>> {
     if (!this.#exists(nodeId)) return this.#unknownNode(nodeId)
-    const result = await this.#parts.moves.setDraining(nodeId, draining)
-    if (!result.ok) return result
-    return { ok: true, value: { leaderships: await this.#leaderships(nodeId) } }
+    const { image } = this.#parts.metadata
+    const machine = machineNameOf(image, asNodeId(nodeId))
+    const nodes = [...image.brokers.values()].map((broker) => broker.nodeId)
+    const shards = nodes.filter((id) => machineNameOf(image, id) === machine)
+    if (draining && shards.length > 1 && shards.length === nodes.length) {
+      return failed(
+        'TARGET_UNFIT',
+        `machine ${machine} is the only machine, so its leaderships cannot be transferred`,
+      )
+    }
+    const results = await Promise.all(
+      shards.map((id) => this.#parts.moves.setDraining(id, draining)),
+    )
+    const failure = results.find((result) => !result.ok)
+    if (failure !== undefined) return failure
+    return { ok: true, value: { leaderships: await this.#leaderships(shards) } }
   }
 
-  async #leaderships(nodeId: number): Promise<number> {
+  async #leaderships(nodes: readonly number[]): Promise<number> {
     const { metadata, cluster, timers } = this.#parts
     const turns = new Turns(timers)
     let count = 0
     for (const topic of metadata.image.topics.values()) {
       for await (const { index } of turns.each(topic.partitions)) {
-        if (cluster.leadership(topic, index).leaderId === nodeId) count++
+        if (nodes.includes(cluster.leadership(topic, index).leaderId)) count++
       }
     }
     return count

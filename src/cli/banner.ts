@@ -3,6 +3,7 @@
 import { hostPort } from '../base/hosts.ts'
 import type { SecurityProtocol } from '../security/security-protocol.ts'
 import type { ClusterOptions } from '../server/cluster-options.ts'
+import type { NodeListener } from '../server/registering.ts'
 import type { Address } from '../base/given-values.ts'
 import { quickstarts } from './quickstart.ts'
 import { VERSION } from '../base/version.ts'
@@ -16,6 +17,8 @@ export interface BannerFacts {
     readonly securityProtocol?: SecurityProtocol
   }[]
   readonly http: Address | undefined
+  /** All shards, if there is a supervisor; the other facts are of shard 0. */
+  readonly shards?: readonly Pick<BannerFacts, 'nodeId' | 'listeners'>[]
   readonly httpsOnly?: boolean
   readonly cluster: ClusterOptions | undefined
   readonly dataDir: string
@@ -25,6 +28,13 @@ export interface BannerFacts {
   readonly hints: boolean
 }
 
+export const bannerListeners = (listeners: readonly NodeListener[]): BannerFacts['listeners'] =>
+  listeners.map(({ name, advertisedHost: host, advertisedPort: port, securityProtocol }) => ({
+    name,
+    advertised: { host, port },
+    securityProtocol,
+  }))
+
 export function banner(facts: BannerFacts): string {
   const single = facts.listeners.length === 1
   const rows = [
@@ -33,6 +43,10 @@ export function banner(facts: BannerFacts): string {
       const protocol = isPlain || securityProtocol === name ? '' : `, ${securityProtocol}`
       return ['Kafka', hostPort(advertised) + (single && isPlain ? '' : ` (${name}${protocol})`)]
     }),
+    ...(facts.shards ?? []).map(({ nodeId, listeners }, index) => [
+      `Shard ${index}`,
+      `node ${nodeId}, ${listeners.map(({ advertised }) => hostPort(advertised)).join(', ')}`,
+    ]),
     ...(facts.cluster === undefined ? [] : [['Raft', raftText(facts.cluster)]]),
     ...(facts.http === undefined
       ? []
@@ -40,7 +54,7 @@ export function banner(facts: BannerFacts): string {
     ['Data', `${facts.dataDir} (${facts.kept ? 'kept from an earlier start' : 'new'})`],
   ]
   const head = [
-    `Chronik ${VERSION}, node ${facts.nodeId}, is ready. Ctrl-C stops it; the data stays.`,
+    `Chronik ${VERSION}, ${facts.shards ? 'machine' : 'node'} ${facts.nodeId}, is ready. Ctrl-C stops it; the data stays.`,
     ...rows.map(([label, value]) => `  ${(label ?? '').padEnd(9)}${value}`),
   ]
   if (!facts.hints) return head.join('\n')

@@ -11,6 +11,7 @@ export function clusterText(status: ClusterStatus): string {
     ['controller', leader === null ? 'unknown' : `node ${leader}, epoch ${epoch}`],
     ['partitions', totalsText(status.partitions)],
     ...(status.level === undefined ? [] : [['formats', levelText(status.level)]]),
+    ...machinesRow(status),
     ...changeRows(status),
     ...encryptionRow(status.nodes),
     ...troubleRows(status.nodes),
@@ -34,6 +35,19 @@ function totalsText(totals: ClusterStatus['partitions']): string {
   const state =
     totals.total === 0 ? '' : some.length === 0 ? ', all in sync' : `: ${some.join(', ')}`
   return `${totals.total} in ${plural(totals.topics, 'topic')}${state}`
+}
+
+const byMachine = (nodes: readonly NodeStatus[]): NodeStatus[][] => [
+  ...Map.groupBy(nodes, ({ machine, nodeId }) => machine ?? nodeId).values(),
+]
+
+/** Replicas never share a machine, so as many machines as nodes may fail. */
+function machinesRow({ nodes, spareNodes }: ClusterStatus): string[][] {
+  const machines = byMachine(nodes)
+  if (machines.length === nodes.length) return []
+  const up = machines.filter((shards) => shards.every((shard) => shard.up)).length
+  const spare = `${spareNodes === 0 ? 'none' : spareNodes} can stop without interrupting writes`
+  return [['machines', `${up} of ${machines.length} up with all shards; ${spare}`]]
 }
 
 function changeRows({ partitions, joining }: ClusterStatus): string[][] {
@@ -74,11 +88,14 @@ function suspectsText({ replicas, stuck }: NonNullable<ClusterStatus['suspects']
 
 const NODE_HEAD = ['node', 'state', 'leads', 'replicas', 'rack', 'kafka', 'raft', 'http', 'version']
 
-/** The roles are shown only if they differ. */
+/** The roles are shown only if they differ, and the machines only if there are shards. */
 function nodeTable(nodes: readonly NodeStatus[]): string {
-  if (nodes.every(({ role }) => role !== 'learner')) return textTable(NODE_HEAD, nodes.map(nodeRow))
-  const rows = nodes.map((node) => [...nodeRow(node), node.role ?? 'voter'])
-  return textTable([...NODE_HEAD, 'metadata'], rows)
+  const from = nodes.some(({ machine }) => machine !== undefined) ? 0 : 1
+  const to = nodes.some(({ role }) => role === 'learner') ? undefined : -1
+  const rows = byMachine(nodes)
+    .flat()
+    .map((node) => [node.machine ?? '-', ...nodeRow(node), node.role ?? 'voter'].slice(from, to))
+  return textTable(['machine', ...NODE_HEAD, 'metadata'].slice(from, to), rows)
 }
 
 function stateOf({ up, leaving, draining, leaders }: NodeStatus): string {

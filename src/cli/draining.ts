@@ -1,6 +1,6 @@
-// Waits until a node that is drained leads nothing that another node could lead.
+// Waits until a drained node or machine leads nothing that another node could lead.
 
-import type { PartitionRow } from '../admin/cluster-status.ts'
+import type { ClusterStatus, PartitionRow } from '../admin/cluster-status.ts'
 import type { AdminClient, AdminWorld } from './admin-client.ts'
 import { plural } from './amounts.ts'
 import { Failure } from '../base/failure.ts'
@@ -10,6 +10,21 @@ const POLL_MS = 500
 const STUCK_MS = 5_000
 const NAMED_MAX = 5
 
+/** A node, or with shards its whole machine. */
+export interface DrainTarget {
+  readonly kind: 'node' | 'machine'
+  /** Such as `node 2`. */
+  readonly name: string
+  readonly nodeIds: readonly number[]
+}
+
+export function drainTargetOf({ nodes }: ClusterStatus, nodeId: number): DrainTarget {
+  const machine = nodes.find((node) => node.nodeId === nodeId)?.machine
+  if (machine === undefined) return { kind: 'node', name: `node ${nodeId}`, nodeIds: [nodeId] }
+  const nodeIds = nodes.filter((node) => node.machine === machine).map((node) => node.nodeId)
+  return { kind: 'machine', name: `machine ${machine}`, nodeIds }
+}
+
 /**
  * Resolves with the partitions that stay, since their only replica is there. Fails where others stay because no other replica is in
  * sync, and when it takes too long.
@@ -18,51 +33,55 @@ export async function waitUntilDrained(
   { env }: Pick<AdminWorld, 'env'>,
   client: AdminClient,
   {
-    nodeId,
+    target,
     waitMs,
     statusCommand,
-  }: { readonly nodeId: number; readonly waitMs: number; readonly statusCommand: string },
+  }: { readonly target: DrainTarget; readonly waitMs: number; readonly statusCommand: string },
 ): Promise<readonly PartitionRow[]> {
   const untilMs = env.clock.monotonicMs() + waitMs
   let before = Infinity
   let progressMs = env.clock.monotonicMs()
   for (;;) {
     const { nodes } = await client.status()
-    const leaders = nodes.find((node) => node.nodeId === nodeId)?.leaders ?? 0
+    const leaders = nodes
+      .filter(({ nodeId }) => target.nodeIds.includes(nodeId))
+      .reduce((sum, node) => sum + node.leaders, 0)
     if (leaders === 0) return []
     const nowMs = env.clock.monotonicMs()
     if (leaders < before) progressMs = nowMs
     else {
-      const left = await ledBy(client, nodeId)
+      const left = await ledBy(client, target)
       if (left.every(({ replicas }) => replicas.length === 1)) return left
-      if (nowMs - progressMs >= STUCK_MS) refuseStuck(nodeId, left)
+      if (nowMs - progressMs >= STUCK_MS) refuseStuck(target, left)
     }
     before = leaders
     if (nowMs >= untilMs) {
       throw new Failure(
-        `node ${nodeId} still leads ${plural(leaders, 'partition')}; draining continues (${statusCommand} shows its progress)`,
+        `${target.name} still leads ${plural(leaders, 'partition')}; draining continues (${statusCommand} shows its progress)`,
       )
     }
     await new Promise<void>((resolve) => void env.timers.after(POLL_MS, resolve))
   }
 }
 
-async function ledBy(client: AdminClient, nodeId: number): Promise<PartitionRow[]> {
+async function ledBy(client: AdminClient, { nodeIds }: DrainTarget): Promise<PartitionRow[]> {
   const rows: PartitionRow[] = []
-  for await (const row of client.partitions(undefined)) if (row.leader === nodeId) rows.push(row)
+  for await (const row of client.partitions(undefined)) {
+    if (nodeIds.some((id) => id === row.leader)) rows.push(row)
+  }
   return rows
 }
 
 /** Throws where none of them has anywhere to go. */
-function refuseStuck(nodeId: number, left: readonly PartitionRow[]): void {
+function refuseStuck({ kind, name, nodeIds }: DrainTarget, left: readonly PartitionRow[]): void {
   const stuck = left.filter(({ isr, replicas }) => {
-    return replicas.length > 1 && isr.every((id) => id === nodeId)
+    return replicas.length > 1 && isr.every((id) => nodeIds.includes(id))
   })
   if (stuck.length === 0 || left.some((row) => row.replicas.length > 1 && !stuck.includes(row))) {
     return
   }
   throw new Failure(
-    `node ${nodeId} still leads ${namesOf(stuck)}: no other replica is in sync, so stopping the node would take ` +
+    `${name} still leads ${namesOf(stuck)}: no other replica is in sync, so stopping the ${kind} would take ` +
       `${stuck.length === 1 ? 'it' : 'them'} offline. Bring the other replicas back; draining continues`,
   )
 }

@@ -6,7 +6,7 @@ import type { Gathered, Given } from './options-gather.ts'
 import { parseAddress } from '../base/given-values.ts'
 import type { StartCluster } from './options-start.ts'
 
-const RAFT_PORT = 9192
+export const RAFT_PORT = 9192
 
 /**
  * Undefined for a standalone node. `kafkaHost`: the first advertised host, where a joining node listens unless it is told otherwise. Fails

@@ -1,6 +1,7 @@
 // From what was set to what a node starts with.
 
 import { startConfigDefinition } from '../base/config/listener-configs.ts'
+import { MEMBERS_MAX } from '../controller/members/member-image.ts'
 import type { LogLevel } from '../env/env.ts'
 import type { ClusterOptions } from '../server/cluster-options.ts'
 import type { ChronikOptions } from '../server/options.ts'
@@ -29,6 +30,8 @@ export interface StartOptions {
   readonly chaosReportsDir: string | undefined
   readonly cluster: StartCluster | undefined
   readonly rack: string | undefined
+  /** Absent: one. */
+  readonly shards?: number | 'auto'
   /** Broker configs that were set, by Kafka's name, but for those that the fields above hold. */
   readonly config: Readonly<Record<string, string>>
   readonly log: { readonly level: LogLevel; readonly json: boolean }
@@ -47,6 +50,25 @@ export type NodeOptions = Omit<StartOptions, 'cluster' | 'httpTokenFile' | 'firs
   readonly httpToken: string | undefined
   readonly firstUser: ChronikOptions['firstUser']
   readonly cluster: ClusterOptions | undefined
+  readonly machine?: string
+}
+
+export function chronikOptions({
+  log: _log,
+  shards: _shards,
+  ...options
+}: NodeOptions): ChronikOptions {
+  const { http, httpToken, firstUser, chaosReportsDir, cluster, rack, nodeId, ...rest } = options
+  return {
+    ...rest,
+    ...(nodeId === undefined ? {} : { nodeId }),
+    ...(http === undefined ? {} : { http }),
+    ...(httpToken === undefined ? {} : { httpToken }),
+    ...(firstUser === undefined ? {} : { firstUser }),
+    ...(chaosReportsDir === undefined ? {} : { chaosReportsDir }),
+    ...(cluster === undefined ? {} : { cluster }),
+    ...(rack === undefined ? {} : { rack }),
+  }
 }
 
 const heldElsewhere = [
@@ -94,6 +116,7 @@ export function startOptions(gathered: Gathered, inContainer = false): StartOpti
     httpTokenFile: of('http.token.file').text === '' ? undefined : of('http.token.file').text,
     firstUserFile: of('first.user.file').text === '' ? undefined : of('first.user.file').text,
     cluster,
+    ...(gathered.has('shards') ? { shards: parseShards(of('shards')) } : {}),
     rack: of('broker.rack').text === '' ? undefined : of('broker.rack').text,
     config: Object.fromEntries(configs) as Record<string, string>,
     log: {
@@ -101,6 +124,12 @@ export function startOptions(gathered: Gathered, inContainer = false): StartOpti
       json: of('logging.format').text === 'json',
     },
   }
+}
+
+function parseShards({ text, place }: Given): number | 'auto' {
+  if (text === 'auto') return text
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= MEMBERS_MAX) return Number(text)
+  throw usage(`${place}: give a number from 1 to ${MEMBERS_MAX}, or auto`)
 }
 
 /** Of Kafka listeners; the HTTP port has TLS settings of its own. */

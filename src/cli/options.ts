@@ -121,6 +121,13 @@ export const processSettings = {
       'directory then replaces the lost one. The setting accepts a comma-separated list of ids, so that all nodes can use ' +
       'the same value.',
   }),
+  shards: stringConfig({
+    default: '1',
+    importance: 'high',
+    documentation:
+      'The number of nodes that run on this machine under one supervisor, or auto for one per core. Each shard uses the ' +
+      'Kafka and Raft ports after those of the shard before it.',
+  }),
   'port.base': intConfig({
     default: 0,
     min: 0,
@@ -193,6 +200,11 @@ const flags: Readonly<Record<string, SettingFlag>> = {
     '--lost-directory',
     '<id>',
     "replace a permanently lost data directory with this node's empty one; takes the directory id from the node's error message",
+  ),
+  shards: one(
+    '--shards',
+    '<count|auto>',
+    'run this many nodes on consecutive ports, to use several cores; auto: one per core',
   ),
   'broker.rack': one('--rack', '<name>', 'rack (failure domain) of this node'),
   'port.base': one('--port-base', '<port>', 'use this port for Kafka and the next port for HTTP'),

@@ -2,15 +2,25 @@
 // command pays for it.
 
 import type { RunningNode, StartWorld } from './commands/start.ts'
+import type { Env, Timer } from '../env/env.ts'
 import { flushCompileCache } from '../env/node/runtime.ts'
 import { tuneGarbageCollector } from '../env/node/garbage-collector.ts'
 import { readSecretFile } from '../env/node/secret-file.ts'
 import { onInputEnd, onSignal } from '../env/node/signals.ts'
 import { terminalAsk } from './ask.ts'
+import { bannerListeners } from './banner.ts'
 import { containerOf } from './container.ts'
+import { chronikOptions } from './options-start.ts'
 
 /** After the first clients have connected: what would only make the start longer. */
 const STARTED_MS = 3_000
+
+export function tuneOnceStarted({ timers }: Env): Timer {
+  return timers.after(STARTED_MS, () => {
+    flushCompileCache()
+    tuneGarbageCollector()
+  })
+}
 
 export function realWorld(): StartWorld {
   // A reader of our output that goes away must not take the node with it.
@@ -28,34 +38,18 @@ export function realWorld(): StartWorld {
       process.env['NOTIFY_SOCKET'] === undefined
         ? undefined
         : async (env) => (await import('./life-signs.ts')).lifeSigns(process.env, env),
-    startNode: async ({ log: _, ...options }, env, signs): Promise<RunningNode> => {
+    startNode: async (options, env, signs): Promise<RunningNode> => {
       const { Chronik } = await import('../server/chronik.ts')
-      const { http, httpToken, firstUser, chaosReportsDir, cluster, rack, nodeId, ...rest } =
-        options
       const node = await Chronik.start({
-        ...rest,
-        ...(nodeId === undefined ? {} : { nodeId }),
-        ...(http === undefined ? {} : { http }),
-        ...(httpToken === undefined ? {} : { httpToken }),
-        ...(firstUser === undefined ? {} : { firstUser }),
-        ...(chaosReportsDir === undefined ? {} : { chaosReportsDir }),
-        ...(cluster === undefined ? {} : { cluster }),
-        ...(rack === undefined ? {} : { rack }),
+        ...chronikOptions(options),
         ...(signs === undefined ? {} : { onReadiness: signs.follow }),
         env,
       })
-      const started = env.timers.after(STARTED_MS, () => {
-        flushCompileCache()
-        tuneGarbageCollector()
-      })
+      const started = tuneOnceStarted(env)
       return {
         nodeId: node.nodeId,
         removed: node.removed,
-        listeners: node.listeners.map((listener) => ({
-          name: listener.name,
-          advertised: { host: listener.advertisedHost, port: listener.advertisedPort },
-          securityProtocol: listener.securityProtocol,
-        })),
+        listeners: bannerListeners(node.listeners),
         http: node.http,
         leave: () => node.leave(signs?.stoppingAfter),
         stop: () => {

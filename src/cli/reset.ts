@@ -7,6 +7,9 @@ import { Failure } from '../base/failure.ts'
 const OURS =
   /^((chronik|members|replaced|suspect)\.json|damaged\.\d+|removed\.\d+\.[\w-]+|checkpoint|journal|logs|lock)([.-](tmp|journal))?$/
 
+/** The data directory of a shard, inside that of shard 0. */
+export const SHARD_DIRECTORY = /^shard-([1-9]\d?)$/
+
 /** The file that a running node holds locked. */
 export const LOCK_FILE = 'lock'
 
@@ -43,8 +46,13 @@ export function isOfNode(name: string): boolean {
   return OURS.test(name)
 }
 
-export function resetData(directory: string, disk: Disk, world: ResetWorld): Promise<void> {
-  return resetParts(directory, [{ path: directory, isOurs: isOfNode }], disk, world)
+export async function resetData(directory: string, disk: Disk, world: ResetWorld): Promise<void> {
+  const shards = (await namesIn(directory, disk)).filter((name) => SHARD_DIRECTORY.test(name))
+  const parts = [
+    { path: directory, isOurs: (name: string) => isOfNode(name) || shards.includes(name) },
+    ...shards.map((name) => ({ path: `${directory}/${name}`, isOurs: isOfNode })),
+  ]
+  return resetParts(directory, parts, disk, world)
 }
 
 /** Empties `directory`, whose parts are itself and those below it in which nodes may run. All of it or nothing. */
@@ -93,7 +101,7 @@ async function askFirst(directory: string, world: ResetWorld): Promise<void> {
   if (!yes) throw new Failure('nothing was deleted')
 }
 
-async function namesIn(directory: string, disk: Disk): Promise<string[]> {
+export async function namesIn(directory: string, disk: Disk): Promise<string[]> {
   const found = await disk.stat(directory)
   if (found?.kind !== 'directory') return []
   return (await disk.list(directory)).map(({ name }) => name)

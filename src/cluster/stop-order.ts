@@ -45,6 +45,18 @@ export interface StopOrderOptions {
   readonly lastCallOf: (peer: NodeId) => number | undefined
 }
 
+const TURNS_PER_MACHINE = 2 ** 8
+const TURNS_PER_ROUND = 2 ** 28
+
+/**
+ * One turn for all shards of a machine, later than each of their own. It differs from the turns of other machines, because a tie is
+ * decided by node ids, by which two machines could each wait for a shard of the other.
+ */
+export function machineTurn(turns: readonly number[], machine: number): number {
+  const round = Math.floor(Math.max(...turns) / TURNS_PER_ROUND) + 1
+  return round * TURNS_PER_ROUND + ((machine * TURNS_PER_MACHINE) % TURNS_PER_ROUND)
+}
+
 export class StopOrder {
   readonly #options: StopOrderOptions
   #own: Stopping = { turn: 0, leaves: false }
@@ -61,9 +73,15 @@ export class StopOrder {
     })
   }
 
-  /** This node is told to stop. */
-  begin(): void {
+  /** This node is told to stop. Returns its turn. */
+  begin(): number {
     if (this.#own.turn === 0) this.#own = { ...this.#own, turn: this.#latest + 1 }
+    return this.#own.turn
+  }
+
+  /** Takes a later turn. That is safe before this node has acted on its turn: whoever was to go first still does. */
+  postpone(turn: number): void {
+    this.#own = { ...this.#own, turn: Math.max(turn, this.#own.turn) }
   }
 
   /** It goes, whoever else was told meanwhile. */

@@ -19,6 +19,10 @@ export interface PlacementNode {
   readonly up: boolean
 }
 
+/** A machine is named after its first shard, which records no name of its own (decision 0051). */
+export const machineNameOf = (image: Pick<MetadataImage, 'members'>, nodeId: NodeId): string =>
+  image.members.get(nodeId)?.machine ?? String(nodeId)
+
 /** The nodes that may get new replicas, ascending: those that are registered and not leaving. */
 export function placementNodes(
   image: Pick<MetadataImage, 'brokers' | 'members'>,
@@ -27,7 +31,7 @@ export function placementNodes(
   return [...image.brokers.values()]
     .filter(({ nodeId }) => !isLeaving(image, nodeId))
     .map(({ nodeId, rack }) => {
-      return { nodeId, rack, machine: image.members.get(nodeId)?.machine ?? null, up: isUp(nodeId) }
+      return { nodeId, rack, machine: machineNameOf(image, nodeId), up: isUp(nodeId) }
     })
     .toSorted((a, b) => a.nodeId - b.nodeId)
 }
@@ -104,17 +108,17 @@ function replicasAfter(
   return chosen.map(({ nodeId }) => nodeId)
 }
 
-/** One of each rack in turn. */
-function interleaveRacks(nodes: readonly PlacementNode[]): PlacementNode[] {
-  const byRack = new Map<string | null, PlacementNode[]>()
-  for (const node of nodes) {
-    const rack = byRack.get(node.rack)
-    if (rack === undefined) byRack.set(node.rack, [node])
-    else rack.push(node)
-  }
-  const racks = [...byRack.values()]
-  const longest = Math.max(...racks.map(({ length }) => length))
-  return Array.from({ length: longest }, (_, i) => racks.flatMap((rack) => rack[i] ?? [])).flat()
+/** One of each rack in turn, and within a rack one of each machine. */
+const interleaveRacks = (nodes: readonly PlacementNode[]): PlacementNode[] =>
+  interleave(interleave(nodes, machineOf), ({ rack }) => rack)
+
+function interleave(
+  nodes: readonly PlacementNode[],
+  keyOf: (node: PlacementNode) => unknown,
+): PlacementNode[] {
+  const groups = [...Map.groupBy(nodes, keyOf).values()]
+  const longest = Math.max(...groups.map(({ length }) => length))
+  return Array.from({ length: longest }, (_, i) => groups.flatMap((group) => group[i] ?? [])).flat()
 }
 
 /** Checks what a client chose. All partitions of a topic have the same number of replicas. */

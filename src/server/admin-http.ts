@@ -59,6 +59,7 @@ export class AdminHttp {
     const state: State = {
       readiness: () => ({ ready: false, reason: 'it is loading its data' }),
       timers: env.timers,
+      isWatched: options.http !== undefined || options.shard !== undefined,
       reportsDirectory: options.chaosReportsDir,
     }
     options.onReadiness?.(() => state.readiness())
@@ -74,7 +75,7 @@ export class AdminHttp {
     const { packageFiles } = await import('../env/node/package-files.ts')
     let files: ReturnType<typeof packageFiles> | undefined
     const api: HttpApi = {
-      readiness: (when) => state.readiness(when),
+      readiness: (when) => machineReadiness(state.readiness(when), options, when),
       here: () => state.here?.(),
       registry: () => state.registry,
       guard: {
@@ -87,7 +88,7 @@ export class AdminHttp {
       callers: callersOf(options, parts, state),
       authorizer: parts.authorizer,
       quotas: () => state.quotas,
-      metrics: metricsPage(metrics, env),
+      metrics: metricsPage(metrics, env, options.shard),
       nextTurn: () => new Promise((resolve) => void env.timers.soon(resolve)),
       files: () => (files ??= packageFiles('dist/console')),
       nodes: () => state.nodes?.() ?? [],
@@ -157,7 +158,7 @@ export class AdminHttp {
       passwords: broker.passwords,
       refusalDelayMs: () => controller.brokerConfigs()['connection.failed.authentication.delay.ms'],
     }
-    if (this.#listener === undefined) return
+    if (!this.#state.isWatched) return
     this.#state.nodes = () => options.admin.view().nodes.flatMap(({ http }) => http ?? [])
     const watching = new Watching(options)
     const reports = new ChaosReports(options.env.disk, this.#state.reportsDirectory)
@@ -192,12 +193,17 @@ export class AdminHttp {
   }
 }
 
+const machineReadiness = (own: Readiness, { shard }: ChronikOptions, when?: ReadyWhen): Readiness =>
+  own.ready && shard !== undefined ? shard.readinessOfOthers(when) : own
+
 const READY = {
   name: 'chronik_ready',
   help: 'Whether the node is ready to serve clients, as reported by /readyz: 1 or 0',
 }
 
 interface State {
+  /** A console shows this node's statistics: its own, or that of shard 0. */
+  readonly isWatched: boolean
   readonly timers: Timers
   readonly reportsDirectory: string | undefined
   readiness: (when?: ReadyWhen) => Readiness

@@ -40,6 +40,7 @@ import {
   declareProcessMetrics,
   watchLoop,
 } from '../admin/metrics/process-metrics.ts'
+import { declareShardMetrics } from '../admin/metrics/shard-metrics.ts'
 import { ClusterLeaderMoves } from '../admin/leader-moves.ts'
 import { ownClients } from './own-clients.ts'
 import { dropOrphans } from '../controller/orphans.ts'
@@ -197,6 +198,8 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Clo
   const known: Known = { broker: Promise.withResolvers() }
   const { env, events } = watched({ ...world, log: trail.watch(world.log) }, options, known)
   declareProcessMetrics(metrics, env)
+  declareShardMetrics(metrics, options.shard)
+  options.shard?.onOpening({ nodeId: isJoining ? undefined : nodeId, metrics })
   closing.add('loop watch', watchLoop(metrics, env))
   const rules = () => known.metadata?.image.accessRules
   const authorizer = options.authorizer ?? accessControl(startConfig, env, rules)
@@ -303,7 +306,7 @@ async function startParts(
   const own = await ownClients({ env, nodeId, broker, cluster: node.cluster })
   const served = { ...parts, calls, listeners: bound, own, cleaner }
   closing.add('audit trail', await trail.open(served))
-  const held = { env, nodeId, controller, node, closing }
+  const held = { env, nodeId, controller, node, closing, machine: options.shard }
   const once = OnceInSync.watch(held)
   http.serve(served, (when) => readiness(controller, when?.inSync === true ? once : undefined))
   if (isCluster) closing.add('leaderships', () => node.leave(LEAVE_MS_MAX))

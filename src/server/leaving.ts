@@ -8,6 +8,7 @@ import type { MultiRaft } from '../replication/multiraft.ts'
 import type { Closing } from './closing.ts'
 import { type HeldBy, heldReplicas, type HeldReplica } from './held-replicas.ts'
 import { allGoAfterMs, goesAfterMs, type Need, needInEachSet, type Others } from './needed.ts'
+import { type MachineStop, StopStage } from './shard.ts'
 
 const LOOK_MS = 250
 /** A node with very many replicas looks at them for no more than this share of its time. */
@@ -25,6 +26,8 @@ export interface LeavingOptions extends HeldBy {
   readonly node: HeldBy['node'] & Pick<MultiRaft, 'cluster' | 'leave' | 'ledForOthers'>
   readonly waitMs: number
   readonly closing: Closing
+  /** The node is a shard, and stops together with the others of its machine. */
+  readonly machine?: MachineStop | undefined
 }
 
 /** What one look at the cluster came to. */
@@ -63,9 +66,10 @@ export class Leaving {
   }
 
   async #run(): Promise<void> {
-    const { env, node, waitMs } = this.#options
+    const { env, node, waitMs, machine } = this.#options
     const untilMs = this.#nowMs + waitMs
-    node.cluster.stopOrder.begin()
+    const turn = node.cluster.stopOrder.begin()
+    if (machine !== undefined) node.cluster.stopOrder.postpone(await machine.agreeOnTurn(turn))
     let lookedMs = this.#nowMs
     /** For how long nobody has needed it; undefined: somebody does. */
     let spareMs: number | undefined
@@ -78,14 +82,21 @@ export class Leaving {
       const seenMs = spareMs === undefined ? 0 : spareMs + Math.min(nowMs - lookedMs, SEEN_MS_MAX)
       lookedMs = nowMs
       spareMs = look.goesAfterMs === undefined ? undefined : seenMs
-      if (spareMs !== undefined && spareMs >= (look.goesAfterMs ?? 0)) {
+      const isSpare = spareMs !== undefined && spareMs >= (look.goesAfterMs ?? 0)
+      const own: StopStage = !isSpare
+        ? StopStage.NEEDED
+        : handedOver
+          ? StopStage.HANDED_OVER
+          : StopStage.SPARE
+      const stage: StopStage = machine?.agreeOnStage(own) ?? own
+      if (stage === StopStage.HANDED_OVER) return
+      if (stage === StopStage.SPARE && !handedOver) {
         // What happened meanwhile may have changed everything, so it looks once more.
-        if (handedOver) return
         await this.#handOver(untilMs)
         handedOver = true
         continue
       }
-      if (handedOver) {
+      if (stage === StopStage.NEEDED && handedOver) {
         // Perhaps nobody else can lead: another node has gone since, and this one has the most records.
         node.cluster.stay()
         handedOver = false

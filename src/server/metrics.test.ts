@@ -20,6 +20,7 @@ const BOUNDED_LABELS: ReadonlySet<string> = new Set([
   'group',
   'listener',
   'node',
+  'shard',
   'outcome',
   'partition',
   'place',

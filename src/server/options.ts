@@ -14,6 +14,7 @@ import type { StoreOptions } from '../storage/options.ts'
 import type { TieringBounds } from '../tiering/tier-pace.ts'
 import { type ClusterOptions, clusterProblem } from './cluster-options.ts'
 import { securityProblem } from './security-problems.ts'
+import type { ShardContext } from './shard.ts'
 
 export interface ListenerOptions {
   /** As in Kafka's `listeners`: clients of a listener are told the addresses of the listeners of that name. */
@@ -39,8 +40,10 @@ export interface ChronikOptions {
   readonly cluster?: ClusterOptions
   /** Kafka's `broker.rack`: nodes of one rack fail together, so replicas are spread over racks. */
   readonly rack?: string
-  /** Nodes with the same name here share a machine, and never hold replicas of the same partition. Absent: it shares none. */
+  /** Nodes with the same name here share a machine, and never hold replicas of the same partition. Absent: its node id. */
   readonly machine?: string
+  /** Internal: set by the supervisor of `chronik start --shards`. */
+  readonly shard?: ShardContext
   /** Where `/livez`, `/readyz`, `/metrics` and `/api/v1` are answered; absent: nowhere. */
   readonly http?: { readonly host: string; readonly port: number }
   /** Who may use `/api/v1`: callers on this machine (the default), or whoever reaches the port. */

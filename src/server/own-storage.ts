@@ -11,6 +11,7 @@ import type { Env } from '../env/env.ts'
 import { decodeDescriptor } from '../replication/descriptor.ts'
 import { damageRefusal } from '../replication/suspect-replicas.ts'
 import { openStore } from '../storage/open-store.ts'
+import { STORE_DEFAULTS } from '../storage/options.ts'
 import type { LogPriority, Store } from '../storage/store.ts'
 import { otherNode } from './members/node-identity.ts'
 import type { ChronikOptions } from './options.ts'
@@ -30,6 +31,8 @@ export function openStorage(
   const nodes = file?.list.members.length ?? options.cluster?.peers?.length ?? 1
   return openStore(env, {
     levels,
+    // Shards share the file system, and none sees what the others have accepted but not yet written.
+    freeBytesMin: STORE_DEFAULTS.freeBytesMin * (options.shard?.count ?? 1),
     ...options.storage,
     directory: dataDir,
     metrics,

@@ -19,7 +19,7 @@ export function* textFormat(
 ): Iterable<string> {
   let piece = ''
   for (const family of metrics.families()) {
-    for (const lines of linesOf(family, shows)) {
+    for (const lines of familyLines(family, shows)) {
       piece += lines
       if (lines !== PAUSE && piece.length < characters) continue
       yield piece
@@ -29,8 +29,15 @@ export function* textFormat(
   yield piece
 }
 
-/** `PAUSE` where its owner allows one. A family without series is left out. */
-function* linesOf(family: Family, shows: SeriesFilter | undefined): Iterable<string> {
+/**
+ * The header, then the lines of each series, and an empty text where the owner allows a pause. A family without series is left out.
+ * `extra`: rendered labels that every series gets.
+ */
+export function* familyLines(
+  family: Family,
+  shows: SeriesFilter | undefined,
+  extra: readonly string[] = [],
+): Iterable<string> {
   const { name, help, type } = family
   let begun = false
   for (const series of family.series()) {
@@ -45,10 +52,23 @@ function* linesOf(family: Family, shows: SeriesFilter | undefined): Iterable<str
       continue
     if (!begun) yield `# HELP ${name} ${escapeHelp(help)}\n# TYPE ${name} ${type}\n`
     begun = true
-    const pairs = labels.map((label, i) => `${family.labels[i]}="${escapeLabel(label)}"`).join(',')
+    const pairs = labels
+      .map((label, i) => `${family.labels[i]}="${escapeLabel(label)}"`)
+      .concat(extra)
+      .join(',')
     if (typeof value === 'number') yield `${name}${braced(pairs)} ${numberText(value)}\n`
     else yield histogramLines(name, pairs, value)
   }
+}
+
+/** Applies a filter to a line that is rendered already. */
+export function isShown(line: string, shows: SeriesFilter): boolean {
+  return [...line.matchAll(/[{,](\w+)="((?:[^"\\]|\\.)*)"/g)].every(
+    ([, label = '', escaped = '']) => {
+      const value = escaped.replaceAll(/\\(.)/g, (_, one: string) => (one === 'n' ? '\n' : one))
+      return shows(label, value)
+    },
+  )
 }
 
 function histogramLines(name: string, pairs: string, observed: Observations): string {

@@ -7,7 +7,7 @@ import { type AdminAccess, AdminClient, type AdminWorld, withAdminAccess } from 
 import { plural } from '../amounts.ts'
 import { positive, wholeNumber } from '../../base/given-values.ts'
 import { clusterText, partitionsText } from '../cluster-text.ts'
-import { namesOf, waitUntilDrained } from '../draining.ts'
+import { drainTargetOf, namesOf, waitUntilDrained } from '../draining.ts'
 import { Failure } from '../../base/failure.ts'
 import { realAdminWorld } from '../real-admin-world.ts'
 import { suggested } from '../suggestion.ts'
@@ -107,7 +107,7 @@ const WAIT_DEFAULT_S = 120
 
 const drainHelpEnd = `
 A drained node keeps its replicas but leads no partitions until you run --undo, so you can stop it without making clients wait for
-an election. The node stays drained across restarts.`
+an election. The node stays drained across restarts. With shards, all nodes of its machine are drained.`
 
 function drain(world: World): Command {
   return withAdminAccess(new Command('drain'))
@@ -125,8 +125,9 @@ function drain(world: World): Command {
       const waitMs = positive(given.waitSeconds ?? `${WAIT_DEFAULT_S}`, '--wait-seconds') * 1000
       const client = await AdminClient.open(here, given)
       const { leaderships } = await client.change<DrainAccepted>('drain', { node, undo })
+      const target = drainTargetOf(await client.status(), node)
       const drained = {
-        nodeId: node,
+        target,
         waitMs,
         statusCommand: suggested(here, given, 'cluster status'),
       }
@@ -135,15 +136,16 @@ function drain(world: World): Command {
       if (given.json === true) {
         await here.output.write(`${JSON.stringify({ node, draining: !undo, leaderships: left })}\n`)
       } else if (undo) {
-        here.say(`node ${node} may lead again; leadership moves back to it gradually`)
+        here.say(`${target.name} may lead again; leadership moves back to it gradually`)
       } else if (alone.length > 0) {
         here.say(
-          `node ${node} is drained except for ${namesOf(alone)}: this node holds the only replica, which is offline while the node is down`,
+          `${target.name} is drained except for ${namesOf(alone)}: ` +
+            `this ${target.kind} holds the only replica, which is offline while the ${target.kind} is down`,
         )
       } else if (given.wait) {
-        here.say(`node ${node} is drained`)
+        here.say(`${target.name} is drained`)
       } else {
-        here.say(`node ${node} is being drained; it leads ${plural(left, 'partition')}`)
+        here.say(`${target.name} is being drained; it leads ${plural(left, 'partition')}`)
       }
     })
 }

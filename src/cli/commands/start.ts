@@ -17,14 +17,14 @@ import { CONFIG_ENVIRONMENT, settings } from '../options.ts'
 import { realWorld } from '../real-world.ts'
 import { isOpen } from '../../server/open-listeners.ts'
 import { isSecurityPath } from '../../server/security-problems.ts'
-import { holdsData, resetData } from '../reset.ts'
+import { holdsData, namesIn, resetData, SHARD_DIRECTORY } from '../reset.ts'
 import type { Container } from '../container.ts'
 import { explainStartFailure, realReason } from '../start-failures.ts'
 import type { LifeSigns } from '../life-signs.ts'
 import { type ExitNow, runUntilStopped, type Signals } from '../stopping.ts'
 
 /** What this command uses of a running node. */
-export interface RunningNode {
+export interface RunningNode extends Pick<BannerFacts, 'shards'> {
   readonly nodeId: number
   /** See `Chronik.removed`. */
   readonly removed?: Promise<void>
@@ -65,6 +65,7 @@ every client can do anything. Read docs/security.md before you bind an address o
 
 Examples:
   chronik start --data-dir ./data
+  chronik start --shards auto
   chronik start --kafka 127.0.0.1:9092 --kafka LAN://0.0.0.0:29092 --advertised-kafka LAN://192.168.1.7:29092
   chronik start --node-id 1 --peers 1@10.0.0.1:9192,2@10.0.0.2:9192,3@10.0.0.3:9192 --cluster-secret-file secret
   chronik start --join 10.0.0.1:9192 --kafka 10.0.0.4:9092 --cluster-secret-file secret
@@ -77,6 +78,7 @@ interface Given {
   readonly set: readonly string[]
   readonly hints?: boolean
   readonly stopWithStdin?: boolean
+  readonly asShard?: string
   readonly reset?: boolean
   readonly yes?: boolean
   /** By the camel-case name of a setting's flag. */
@@ -113,6 +115,7 @@ export function startCommand(world: StartWorld): Command {
     )
     .option('--reset', 'delete all data of the node first; asks for confirmation')
     .option('--yes', 'with --reset: do not ask for confirmation')
+    .addOption(new Option('--as-shard <index>').hideHelp())
     .addHelpText('after', helpEnd)
     .allowExcessArguments(false)
     .action((given: Given) => start(given, world))
@@ -124,6 +127,8 @@ function collect(value: string, before: readonly string[] | undefined): readonly
 }
 
 async function start(given: Given, world: StartWorld): Promise<void> {
+  if (given.asShard !== undefined)
+    return (await import('../shards/run-shard.ts')).runShard(world.signals)
   if (given.yes === true && given.reset !== true) throw usage('--yes needs --reset')
   const options = await readOptions(given, world)
   const env = await world.makeEnv(options.log)
@@ -140,7 +145,7 @@ async function start(given: Given, world: StartWorld): Promise<void> {
   const signs = isPart ? undefined : await world.lifeSigns?.(env)
   const off = signs && signals.on(() => signs.stopping())
   await runUntilStopped({ ...world, signals }, env, async () => {
-    const node = await world.startNode(options, env, signs).catch(async (error: unknown) => {
+    const node = await startNodes(options, env, world, signs).catch(async (error: unknown) => {
       throw explainStartFailure(await realReason(error, options, env), options, world.container)
     })
     const { dataDir, cluster } = options
@@ -157,6 +162,22 @@ async function start(given: Given, world: StartWorld): Promise<void> {
     signs?.close()
   })
   world.say('stopped')
+}
+
+/** Nothing of the supervisor is loaded unless the options or the data directory call for it. */
+async function startNodes(
+  options: NodeOptions,
+  env: Env,
+  world: StartWorld,
+  signs: LifeSigns | undefined,
+): Promise<RunningNode> {
+  const names = await namesIn(options.dataDir, env.disk)
+  if ((options.shards ?? 1) !== 1 || names.some((name) => SHARD_DIRECTORY.test(name))) {
+    const { planMachine, startMachine } = await import('../shards/start-machine.ts')
+    const plan = await planMachine(options, env, world)
+    if (plan !== undefined) return startMachine(plan, env, signs)
+  }
+  return world.startNode(options, env, signs)
 }
 
 /** Whether the directory holds data, after a reset where that was asked for. */

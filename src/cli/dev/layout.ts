@@ -106,6 +106,7 @@ const decided = [
   'raft',
   'peers',
   'cluster.secret.file',
+  'shards',
   'lost.directory',
   'port.base',
   'broker.rack',

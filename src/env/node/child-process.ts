@@ -65,7 +65,7 @@ export function startChild(spec: ChildSpec): Child {
     signal: (name) => void child.kill(name),
     pause: () => {
       if (child.pid === undefined) return
-      guard ??= startGuard(child.pid)
+      guard ??= startGuard(child.pid, 'CONT')
       child.kill('SIGSTOP')
     },
     resume: () => {
@@ -75,9 +75,9 @@ export function startChild(spec: ChildSpec): Child {
   }
 }
 
-/** Waits for the end of its input, which comes when we die, and then wakes the paused process. */
-function startGuard(pid: number): ChildProcess {
-  const script = `trap '' INT TERM HUP; read _; kill -CONT ${pid}`
+/** Waits for the end of its input, which comes when we die, and then signals the process. */
+export function startGuard(pid: number, signal: 'CONT' | 'KILL'): ChildProcess {
+  const script = `trap '' INT TERM HUP; read _; kill -${signal} ${pid}`
   const guard = spawn('/bin/sh', ['-c', script], { stdio: ['pipe', 'ignore', 'ignore'] })
   guard.stdin?.on('error', () => undefined)
   guard.on('error', () => undefined)

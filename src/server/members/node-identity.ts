@@ -45,7 +45,13 @@ export async function identify(
   const known = knownIdOf(asked, file, dataDir)
   const nodeId = asNodeId(known ?? asked.nodeId ?? 1)
   const hasGrown = (file?.list.members.length ?? 1) > 1
-  if (hasGrown && cluster !== undefined && cluster.join === undefined && isSoleFounder(cluster)) {
+  const hasOtherMachines = (file?.list.members.length ?? 1) > (asked.shard?.count ?? 1)
+  if (
+    hasOtherMachines &&
+    cluster !== undefined &&
+    cluster.join === undefined &&
+    isSoleFounder(cluster)
+  ) {
     env.log.warn(
       'this node would found a new cluster if its data directory were ever empty, as after a failed mount: ' +
         'add --join with the Raft address of another member',

@@ -45,6 +45,10 @@ const node = named(
   z.strictObject({
     nodeId: index(),
     rack: z.nullable(z.string()),
+    machine: about(
+      'The machine of the node, named by the node id of its first shard; absent if no node of the cluster is a shard.',
+      z.optional(z.string()),
+    ),
     up: about(
       'Whether the responding node has heard from this node within the election timeout.',
       z.boolean(),
@@ -219,7 +223,7 @@ export const clusterOperations = {
     summary: 'Drains a node of its leaderships, or undoes the drain',
     details:
       'The cluster metadata records that a node is drained, so the drain survives restarts. `GET /cluster` shows how many ' +
-      'partitions a drained node still leads.',
+      'partitions a drained node still leads. With shards, all nodes of its machine are drained.',
     body: z.strictObject({
       node: index(),
       undo: about('Lets the node lead partitions again.', z._default(z.boolean(), false)),

@@ -1,0 +1,94 @@
+// The metrics of a machine's shards on one page. Each shard renders its own series, and the shard that serves HTTP merges them by family,
+// because the text format allows each family only once.
+
+import type { Metrics } from '../../base/metrics/registry.ts'
+import { familyLines, isShown, type SeriesFilter } from '../../base/metrics/text-format.ts'
+import type { Timers } from '../../env/env.ts'
+
+/** By a family's HELP and TYPE lines: its series, in pieces of whole lines. */
+export type ShardPage = ReadonlyMap<string, readonly string[]>
+
+export interface ShardHealth {
+  readonly index: number
+  readonly isUp: boolean
+  readonly restarts: number
+}
+
+export interface ShardMetrics {
+  readonly index: number
+  /** Of all shards, on the shard that serves HTTP; empty on the others. */
+  health(): readonly ShardHealth[]
+  /** Never rejects: a shard that does not respond in time is left out. */
+  pagesOfOthers(): Promise<readonly ShardPage[]>
+}
+
+const PIECE_CHARACTERS = 8 * 1024
+
+export function declareShardMetrics(metrics: Metrics, shard: ShardMetrics | undefined): void {
+  const labels = ['shard']
+  const each = (value: (one: ShardHealth) => number) => () =>
+    (shard?.health() ?? []).map((one) => ({ labels: [String(one.index)], value: value(one) }))
+  metrics.readEach(
+    'gauge',
+    {
+      name: 'chronik_shard_up',
+      help: 'Whether the shard has started and responds to its supervisor: 1 or 0; only with --shards',
+      labels,
+    },
+    each(({ isUp }) => (isUp ? 1 : 0)),
+  )
+  metrics.readEach(
+    'counter',
+    {
+      name: 'chronik_shard_restarts_total',
+      help: 'Restarts of the shard by its supervisor; only with --shards',
+      labels,
+    },
+    each(({ restarts }) => restarts),
+  )
+}
+
+/** Labels every series with the shard. Yields to the event loop after each piece. */
+export async function shardPage(
+  metrics: Metrics,
+  index: number,
+  timers: Timers,
+): Promise<ShardPage> {
+  await metrics.refresh()
+  const page = new Map<string, string[]>()
+  for (const family of metrics.families()) {
+    const extra = family.labels.includes('shard') ? [] : [`shard="${index}"`]
+    const pieces: string[] = []
+    let piece = ''
+    for (const lines of familyLines(family, undefined, extra)) {
+      if (lines.startsWith('#')) page.set(lines, pieces)
+      else piece += lines
+      if (lines !== '' && piece.length < PIECE_CHARACTERS) continue
+      pieces.push(piece)
+      piece = ''
+      await new Promise<void>((resolve) => void timers.soon(resolve))
+    }
+    pieces.push(piece)
+  }
+  return page
+}
+
+export function* mergePages(pages: readonly ShardPage[], shows?: SeriesFilter): Iterable<string> {
+  const headers = new Set(pages.flatMap((page) => [...page.keys()]))
+  let text = ''
+  let seen = 0
+  for (const header of [...headers].toSorted()) {
+    text += header
+    for (const piece of pages.flatMap((page) => page.get(header) ?? [])) {
+      text += shows
+        ? piece.replaceAll(/[^\n]*\n/g, (line) => (isShown(line, shows) ? line : ''))
+        : piece
+      seen += piece.length
+      if (seen < PIECE_CHARACTERS) continue
+      yield text
+      text = ''
+      seen = 0
+    }
+  }
+  yield text
+}

@@ -1,0 +1,180 @@
+// How many shards a machine runs, and the options of each. The options that were given are shard 0's; the others follow from them.
+
+import { usage } from '../../base/failure.ts'
+import type { Address } from '../../base/given-values.ts'
+import { hostPort, isLoopback, isWildcard, parseHostPort } from '../../base/hosts.ts'
+import { isSameAddress } from '../../cluster/membership/member-list.ts'
+import { MEMBERS_MAX } from '../../controller/members/member-image.ts'
+import type { Resources } from '../../env/node/resources.ts'
+import { type ClusterOptions, raftAddressOf } from '../../server/cluster-options.ts'
+import { RAFT_PORT } from '../options-cluster.ts'
+import type { NodeOptions } from '../options-start.ts'
+import { shardDirectory, type StoredShards } from './directories.ts'
+
+/** Shards are nodes of a cluster, even on a single machine. */
+export type MachineOptions = NodeOptions & { readonly cluster: ClusterOptions }
+
+/** The default memory budgets of a node, and its heap. */
+const SHARD_MEMORY_BYTES = 768 * 2 ** 20
+/** As between the default ports, 9092 and 9192. */
+const RAFT_PORT_OFFSET = 100
+const PORT_MAX = 65_535
+const REGISTRY_ADDRESS = 'chronik.schema.registry.address'
+
+/** One per whole core, if memory allows. The node limit must leave room for three machines or all founders, and for a replacement. */
+export function autoShardCount({ cores, memoryBytes }: Resources, founders: number): number {
+  const share = MEMBERS_MAX / (Math.max(3, founders) + 1)
+  return Math.max(1, Math.floor(Math.min(cores, memoryBytes / SHARD_MEMORY_BYTES, share)))
+}
+
+/**
+ * A standalone machine gets Raft listeners on loopback, and `secret`, which keeps other local processes out. Fails with Failure if the
+ * shards can't run with these options.
+ */
+export function machineOptions(
+  given: NodeOptions,
+  {
+    count,
+    stored,
+    secret,
+  }: { readonly count: number; readonly stored: StoredShards; readonly secret: string },
+): MachineOptions {
+  const { dataDir, listeners } = given
+  const kafkaPort = listeners[0]?.port ?? 0
+  const raft = {
+    host: '127.0.0.1',
+    port: kafkaPort === 0 ? RAFT_PORT : kafkaPort + RAFT_PORT_OFFSET,
+  }
+  const cluster: ClusterOptions = given.cluster ?? { raft }
+  const founders = cluster.peers?.length ?? 0
+  const isSoleFounder = otherMachines({ ...given, cluster }).length === 0
+  if (isSoleFounder && stored.nodeIds.size > 0 && !stored.nodeIds.has(0)) {
+    throw usage(
+      `${dataDir} holds further shards, but the data of shard 0 is missing, and it would found a new cluster. ` +
+        'Restore the directory, or add --join with the Raft address of another machine',
+    )
+  }
+  if (given.cluster === undefined) checkStandalone(stored, dataDir)
+  const isStandalone = given.cluster === undefined || (founders === 1 && cluster.join === undefined)
+  const options = { ...given, cluster: isStandalone ? { secret, ...cluster } : cluster }
+  checkPorts(options, count)
+  return options
+}
+
+/** The Raft addresses in `--join` and `--peers`, which may both list this machine too. */
+function otherMachines({ nodeId, cluster }: MachineOptions): Address[] {
+  const own = raftAddressOf(nodeId, cluster)
+  return [...(cluster.join ?? []), ...(cluster.peers ?? [])].filter(
+    (one) => !isSameAddress(one, own),
+  )
+}
+
+function checkStandalone({ file, nodeIds }: StoredShards, dataDir: string): void {
+  const local = new Set(nodeIds.values())
+  // A shard on loopback may have been admitted without having recorded it.
+  const remote = file?.list.members.find(
+    ({ nodeId, host }) => !local.has(nodeId) && (!isLoopback(host) || file.peers.length > 1),
+  )
+  if (remote === undefined) return
+  throw usage(
+    `${dataDir} belongs to a cluster with other machines, such as node ${remote.nodeId} at ${hostPort(remote)}; ` +
+      'start it with its --peers, --join or --raft',
+  )
+}
+
+/** Of a shard other than shard 0. It joins the cluster, and has no HTTP port. */
+export function shardOptions(
+  first: MachineOptions,
+  {
+    index,
+    nodeId,
+    machine,
+  }: { readonly index: number; readonly nodeId: number | undefined; readonly machine: string },
+): NodeOptions {
+  const shifted = <T extends Address>(at: T): T => ({
+    ...at,
+    port: at.port === 0 ? 0 : at.port + index,
+  })
+  const { peers: _peers, ...cluster } = first.cluster
+  const { [REGISTRY_ADDRESS]: _, ...config } = first.config
+  const own = raftAddressOf(first.nodeId, first.cluster)
+  const others = otherMachines(first)
+  // After a lost disk, shard 0 does not know which directories were replaced before.
+  const seeds = cluster.lostDirectory === undefined ? [own, ...others] : [...others, own]
+  return {
+    ...first,
+    ...{ nodeId, machine, config, http: undefined, firstUser: undefined },
+    dataDir: shardDirectory(first.dataDir, index),
+    listeners: first.listeners.map((listener) => ({
+      ...shifted(listener),
+      ...(listener.advertisedPort === undefined
+        ? {}
+        : { advertisedPort: listener.advertisedPort + index }),
+    })),
+    cluster: { ...cluster, raft: shifted(cluster.raft), advertisedRaft: shifted(own), join: seeds },
+  }
+}
+
+interface PortRange extends Address {
+  readonly what: string
+  readonly count: number
+}
+
+function checkPorts(options: MachineOptions, count: number): void {
+  const { listeners, http, cluster } = options
+  const registry = parseHostPort(options.config[REGISTRY_ADDRESS] ?? '')
+  const raft = raftAddressOf(options.nodeId, cluster)
+  checkRanges(count, [
+    ...listeners.map(({ name, host, port }) => ({
+      what: `listener ${name} (--kafka)`,
+      host,
+      port,
+      count,
+    })),
+    { what: 'Raft (--raft)', ...cluster.raft, count },
+    ...(http ? [{ what: 'HTTP (--http)', ...http, count: 1 }] : []),
+    ...(registry ? [{ what: REGISTRY_ADDRESS, ...registry, count: 1 }] : []),
+  ])
+  checkRanges(count, [
+    ...listeners.map(({ name, host, port, advertisedHost = host, advertisedPort = port }) => ({
+      ...{
+        what: `listener ${name} (--advertised-kafka)`,
+        host: advertisedHost,
+        port: advertisedPort,
+        count,
+      },
+    })),
+    { what: "this machine's Raft address", ...raft, count },
+    ...(cluster.peers ?? [])
+      .filter((peer) => !isSameAddress(peer, raft))
+      .map(({ nodeId, host, port }) => ({
+        what: `node ${nodeId} (--peers)`,
+        host,
+        port,
+        count: 1,
+      })),
+  ])
+}
+
+function checkRanges(shards: number, all: readonly PortRange[]): void {
+  const ranges = all.filter(({ port }) => port !== 0)
+  for (const [i, one] of ranges.entries()) {
+    const takes = `with ${shards} shards, ${one.what} takes ${rangeText(one, one.count)}`
+    if (one.port + one.count - 1 > PORT_MAX)
+      throw usage(`${takes}, but the highest port is ${PORT_MAX}; give a lower one`)
+    const other = ranges.slice(i + 1).find((candidate) => overlap(one, candidate))
+    if (other === undefined) continue
+    throw usage(
+      `${takes}, which overlaps ${other.what} at ${rangeText(other, other.count)}; give ports that are at least ${shards} apart`,
+    )
+  }
+}
+
+function overlap(a: PortRange, b: PortRange): boolean {
+  const shareHost =
+    isWildcard(a.host) || isWildcard(b.host) || a.host.toLowerCase() === b.host.toLowerCase()
+  return shareHost && a.port < b.port + b.count && b.port < a.port + a.count
+}
+
+const rangeText = (first: Address, count: number): string =>
+  count === 1 ? hostPort(first) : `${hostPort(first)}-${first.port + count - 1}`

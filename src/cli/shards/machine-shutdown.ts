@@ -1,0 +1,40 @@
+// The controlled shutdown of a machine. Its shards take one turn in the cluster's stop order, and none hands over its leaderships before
+// the cluster can do without all of them.
+
+import { machineTurn } from '../../cluster/stop-order.ts'
+import { StopStage } from '../../server/shard.ts'
+import type { ShardProcess } from './shard-process.ts'
+
+const stageOf = (shards: readonly ShardProcess[]): StopStage =>
+  Math.min(
+    StopStage.DONE,
+    ...shards.map(({ status }) => status.stopStage ?? StopStage.NEEDED),
+  ) as StopStage
+
+export class MachineShutdown {
+  readonly #done = Promise.withResolvers<void>()
+  /** Resolves when the shards may stop. Each limits its own wait by `chronik.stop.wait.ms`. */
+  readonly done = this.#done.promise
+  readonly #machine: number
+  readonly #onWaiting: ((waitsFor: string) => void) | undefined
+  #turn: number | undefined
+
+  constructor(machine: number, onWaiting?: (waitsFor: string) => void) {
+    this.#machine = machine
+    this.#onWaiting = onWaiting
+  }
+
+  /** After every change, with the shards that are up. */
+  advance(shards: readonly ShardProcess[]): void {
+    const waiting = shards.filter(({ status }) => status.stopStage !== StopStage.DONE)
+    if (waiting.length === 0) return this.#done.resolve()
+    const turns = waiting.flatMap(({ status }) => status.stopTurn ?? [])
+    if (turns.length === waiting.length) this.#turn ??= machineTurn(turns, this.#machine)
+    for (const shard of waiting) {
+      const stageOfOthers = stageOf(waiting.filter((other) => other !== shard))
+      shard.send({ kind: 'leave', turn: this.#turn, stageOfOthers })
+    }
+    const needed = waiting.find(({ status }) => status.stopStage === StopStage.NEEDED)
+    if (needed?.status.stopWaitsFor !== undefined) this.#onWaiting?.(needed.status.stopWaitsFor)
+  }
+}

@@ -1,0 +1,68 @@
+// What a supervisor and its shards tell each other. Both sides send their whole state, so no message depends on an earlier one.
+
+import type { Readiness } from '../../admin/cluster-admin.ts'
+import type { ShardHealth, ShardPage } from '../../admin/metrics/shard-metrics.ts'
+import type { ExitCode } from '../../base/failure.ts'
+import type { StopStage } from '../../server/shard.ts'
+import type { BannerFacts } from '../banner.ts'
+import type { Container } from '../container.ts'
+import type { NodeOptions } from '../options-start.ts'
+
+export interface ShardSpec {
+  readonly index: number
+  readonly count: number
+  /** With the secrets, which therefore appear in no command line. */
+  readonly options: NodeOptions
+  readonly container: Container | undefined
+  /** Of the supervisor. A shard that restarts after an installation may be of another version. */
+  readonly version: string
+}
+
+export interface Readinesses {
+  readonly serving: Readiness
+  readonly inSync: Readiness
+}
+
+export interface Serving extends Pick<BannerFacts, 'nodeId' | 'listeners' | 'http'> {
+  /** The cluster's feature level, and how many nodes it has. */
+  readonly level: number
+  readonly members: number
+}
+
+export interface ShardStatus {
+  readonly nodeId?: number | undefined
+  readonly readiness: Readinesses
+  /** Absent until the node has started. */
+  readonly serving?: Serving | undefined
+  readonly isRemoved?: boolean
+  readonly stopTurn?: number
+  readonly stopStage?: StopStage
+  readonly stopWaitsFor?: string
+  /** Why the node could not start; the process then exits. */
+  readonly failure?: { readonly message: string; readonly exitCode: ExitCode }
+}
+
+export type ToShard =
+  | { readonly kind: 'start'; readonly spec: ShardSpec }
+  /** Only to shard 0, which serves HTTP. */
+  | {
+      readonly kind: 'machine'
+      readonly health: readonly ShardHealth[]
+      readonly others: Readinesses
+    }
+  /** `turn` is undefined until every shard has reported its own. */
+  | { readonly kind: 'leave'; readonly turn: number | undefined; readonly stageOfOthers: StopStage }
+  | { readonly kind: 'stop' }
+  | { readonly kind: 'renderMetrics' }
+  | { readonly kind: 'metricsOfOthers'; readonly pages: readonly ShardPage[] }
+
+export type FromShard =
+  /** On every change, and every second. */
+  | { readonly kind: 'status'; readonly status: ShardStatus }
+  | { readonly kind: 'collectMetrics' }
+  | { readonly kind: 'metrics'; readonly page: ShardPage }
+
+export function notReady(reason: string): Readinesses {
+  const readiness = { ready: false, reason } as const
+  return { serving: readiness, inSync: readiness }
+}

@@ -1,0 +1,46 @@
+// Collects the metrics of the other shards for shard 0, one round at a time.
+
+import type { ShardPage } from '../../admin/metrics/shard-metrics.ts'
+import type { Timer, Timers } from '../../env/env.ts'
+import type { ShardProcess } from './shard-process.ts'
+
+/** Well within Prometheus's default scrape timeout. */
+export const COLLECT_MS_MAX = 3_000
+
+export class MetricsRelay {
+  readonly #timers: Timers
+  readonly #shards: readonly ShardProcess[]
+  readonly #pages = new Map<number, ShardPage | undefined>()
+  #deadline: Timer | undefined
+
+  constructor(timers: Timers, shards: readonly ShardProcess[]) {
+    this.#timers = timers
+    this.#shards = shards
+  }
+
+  collect(): void {
+    if (this.#deadline !== undefined) return
+    this.#deadline = this.#timers.after(COLLECT_MS_MAX, () => this.finish())
+    for (const shard of this.#shards.slice(1)) {
+      if (shard.status.nodeId === undefined) continue
+      this.#pages.set(shard.index, undefined)
+      shard.send({ kind: 'renderMetrics' })
+    }
+    if (this.#pages.size === 0) this.finish()
+  }
+
+  onPage(index: number, page: ShardPage): void {
+    if (!this.#pages.has(index)) return
+    this.#pages.set(index, page)
+    if (![...this.#pages.values()].includes(undefined)) this.finish()
+  }
+
+  /** Responds with the pages that have arrived. */
+  finish(): void {
+    const pages = [...this.#pages.values()].filter((page) => page !== undefined)
+    this.#deadline?.cancel()
+    this.#deadline = undefined
+    this.#pages.clear()
+    this.#shards[0]?.send({ kind: 'metricsOfOthers', pages })
+  }
+}

@@ -1,0 +1,22 @@
+// The process of one shard, which the supervisor starts as `chronik start --as-shard INDEX`.
+
+import { usage } from '../../base/failure.ts'
+import { linkToParent } from '../../env/node/linked-process.ts'
+import { nodeEnv } from '../../env/node/node-env.ts'
+import { tuneOnceStarted } from '../real-world.ts'
+import type { Signals } from '../stopping.ts'
+import type { FromShard, ToShard } from './messages.ts'
+import { ShardNode } from './shard-node.ts'
+
+export function runShard(signals: Signals): void {
+  const link = linkToParent<FromShard, ToShard>()
+  if (link === undefined) throw usage('--as-shard is internal; use --shards')
+  let shard: ShardNode | undefined
+  signals.on(() => shard?.onSignal())
+  link.onMessage((message) => {
+    if (message.kind !== 'start') return shard?.receive(message)
+    const env = nodeEnv({ log: message.spec.options.log })
+    shard = new ShardNode(message.spec, env, link)
+    void shard.start().then(() => tuneOnceStarted(env))
+  })
+}

@@ -1,0 +1,224 @@
+// The node in a shard's process: it reports its status to the supervisor, and follows the supervisor's orders.
+
+import type { Readiness } from '../../admin/cluster-admin.ts'
+import type { ReadyWhen } from '../../admin/health.ts'
+import { type ShardHealth, type ShardPage, shardPage } from '../../admin/metrics/shard-metrics.ts'
+import { Failure } from '../../base/failure.ts'
+import { Metrics } from '../../base/metrics/registry.ts'
+import { VERSION } from '../../base/version.ts'
+import type { Env } from '../../env/env.ts'
+import type { ParentLink } from '../../env/node/linked-process.ts'
+import { Chronik } from '../../server/chronik.ts'
+import { NodeRemovedError } from '../../server/members/node-identity.ts'
+import { type ShardContext, StopStage } from '../../server/shard.ts'
+import { bannerListeners } from '../banner.ts'
+import { chronikOptions } from '../options-start.ts'
+import { explainStartFailure, realReason } from '../start-failures.ts'
+import { STOP_MS_MAX } from '../stopping.ts'
+import {
+  type FromShard,
+  notReady,
+  type Serving,
+  type ShardSpec,
+  type ShardStatus,
+  type ToShard,
+} from './messages.ts'
+import { COLLECT_MS_MAX } from './metrics-relay.ts'
+
+const POLL_MS = 250
+const HEARTBEAT_MS = 1_000
+/** A terminal and systemd signal all processes at once. The supervisor's order follows within this time. */
+const SIGNAL_GRACE_MS = 2_000
+
+type Link = Pick<ParentLink<FromShard, ToShard>, 'send' | 'exit'>
+
+export class ShardNode implements ShardContext {
+  readonly index: number
+  readonly count: number
+  readonly #spec: ShardSpec
+  readonly #env: Env
+  readonly #link: Link
+  readonly #turn = Promise.withResolvers<number>()
+  #node: Chronik | undefined
+  #metrics = new Metrics()
+  #status: ShardStatus = { readiness: notReady('it is starting') }
+  #sent = { text: '', atMs: -Infinity }
+  #readiness: (when?: ReadyWhen) => Readiness = () => this.#status.readiness.serving
+  #health: readonly ShardHealth[] = []
+  #others = notReady('the other shards are starting')
+  #pages: PromiseWithResolvers<readonly ShardPage[]> | undefined
+  #stageOfOthers: StopStage = StopStage.NEEDED
+  #isLeaving = false
+
+  constructor(spec: ShardSpec, env: Env, link: Link) {
+    this.index = spec.index
+    this.count = spec.count
+    this.#spec = spec
+    this.#env = { ...env, log: env.log.child({ shard: spec.index }) }
+    this.#link = link
+  }
+
+  /** Undefined: the node could not start; that is reported, and the process exits. */
+  async start(): Promise<Chronik | undefined> {
+    const { options, container, version } = this.#spec
+    this.#poll()
+    try {
+      if (version !== VERSION) {
+        throw new Failure(
+          `Chronik ${VERSION} was installed while ${version} runs; restart the whole service`,
+        )
+      }
+      this.#node = await Chronik.start({
+        ...chronikOptions(options),
+        ...{ env: this.#env, shard: this },
+        onReadiness: (readiness) => (this.#readiness = readiness),
+      })
+    } catch (error) {
+      const failure = explainStartFailure(
+        await realReason(error, options, this.#env),
+        options,
+        container,
+      )
+      this.#report({ isRemoved: error instanceof NodeRemovedError })
+      this.#fail(failure)
+      return undefined
+    }
+    this.#readiness = this.#node.readiness
+    this.#report()
+    void this.#node.removed.then(() => this.#report({ isRemoved: true }))
+    return this.#node
+  }
+
+  receive(message: Exclude<ToShard, { kind: 'start' }>): void {
+    switch (message.kind) {
+      case 'machine':
+        this.#health = message.health
+        this.#others = message.others
+        return
+      case 'leave':
+        this.#stageOfOthers = message.stageOfOthers
+        if (message.turn !== undefined) this.#turn.resolve(message.turn)
+        return void this.#leave().catch((error: unknown) => this.#fail(error))
+      case 'stop':
+        return void this.#stop().catch((error: unknown) => this.#fail(error))
+      case 'renderMetrics':
+        return void this.#renderMetrics()
+      case 'metricsOfOthers':
+        return this.#pages?.resolve(message.pages)
+    }
+  }
+
+  /** A shard that was signalled alone stops, and its supervisor restarts it. */
+  onSignal(): void {
+    this.#env.timers.after(SIGNAL_GRACE_MS, () => {
+      if (!this.#isLeaving) this.receive({ kind: 'stop' })
+    })
+  }
+
+  onOpening({ nodeId, metrics }: Parameters<ShardContext['onOpening']>[0]): void {
+    this.#metrics = metrics
+    this.#report({ nodeId })
+  }
+
+  health(): readonly ShardHealth[] {
+    return this.#health
+  }
+
+  readinessOfOthers(when?: ReadyWhen): Readiness {
+    return when?.inSync === true ? this.#others.inSync : this.#others.serving
+  }
+
+  async pagesOfOthers(): Promise<readonly ShardPage[]> {
+    if (this.#pages !== undefined) return this.#pages.promise
+    this.#pages = Promise.withResolvers()
+    const deadline = this.#env.timers.after(2 * COLLECT_MS_MAX, () => this.#pages?.resolve([]))
+    this.#link.send({ kind: 'collectMetrics' })
+    const pages = await this.#pages.promise
+    deadline.cancel()
+    this.#pages = undefined
+    return pages
+  }
+
+  agreeOnTurn(stopTurn: number): Promise<number> {
+    this.#report({ stopTurn })
+    return this.#turn.promise
+  }
+
+  agreeOnStage(stopStage: StopStage): StopStage {
+    this.#report({ stopStage })
+    return stopStage < this.#stageOfOthers ? stopStage : this.#stageOfOthers
+  }
+
+  async #leave(): Promise<void> {
+    if (this.#isLeaving) return
+    this.#isLeaving = true
+    await this.#node?.leave((stopWaitsFor) => this.#report({ stopWaitsFor }))
+    this.#report({ stopStage: StopStage.DONE })
+  }
+
+  async #stop(): Promise<void> {
+    this.#env.timers.after(STOP_MS_MAX, () =>
+      this.#fail(
+        new Failure(`shutdown did not finish within ${STOP_MS_MAX} ms; acknowledged data is safe`),
+      ),
+    )
+    await this.#node?.stop()
+    this.#link.exit(0)
+  }
+
+  async #renderMetrics(): Promise<void> {
+    try {
+      this.#link.send({
+        kind: 'metrics',
+        page: await shardPage(this.#metrics, this.index, this.#env.timers),
+      })
+    } catch (error) {
+      this.#env.log.error('a metric could not be read; please report this', {
+        cause: stackOf(error),
+      })
+    }
+  }
+
+  #fail(error: unknown): void {
+    const { message, exitCode } =
+      error instanceof Failure
+        ? error
+        : new Failure(`unexpected failure, please report it\n${stackOf(error)}`)
+    this.#report({ failure: { message, exitCode } })
+    this.#link.exit(exitCode)
+  }
+
+  #poll(): void {
+    this.#env.timers.after(POLL_MS, () => this.#poll())
+    this.#report()
+  }
+
+  #report(changes: Partial<ShardStatus> = {}): void {
+    const readiness = { serving: this.#readiness(), inSync: this.#readiness({ inSync: true }) }
+    this.#status = {
+      ...this.#status,
+      ...changes,
+      readiness,
+      serving: this.#node && servingOf(this.#node),
+    }
+    const now = { text: JSON.stringify(this.#status), atMs: this.#env.clock.monotonicMs() }
+    if (now.text === this.#sent.text && now.atMs - this.#sent.atMs < HEARTBEAT_MS) return
+    this.#sent = now
+    this.#link.send({ kind: 'status', status: this.#status })
+  }
+}
+
+function servingOf({ nodeId, listeners, http, admin }: Chronik): Serving {
+  const { level, nodes, joining = [] } = admin.view()
+  const members = nodes.length + joining.length
+  return {
+    nodeId,
+    listeners: bannerListeners(listeners),
+    http,
+    level: level?.inForce ?? 0,
+    members,
+  }
+}
+
+const stackOf = (error: unknown): string =>
+  error instanceof Error ? (error.stack ?? error.message) : String(error)

@@ -1,0 +1,175 @@
+// One shard as its supervisor sees it: its process, its last status, and when it may be restarted.
+
+import type { Env, Logger, Timer } from '../../env/env.ts'
+import type { ChildExit } from '../../env/node/child-process.ts'
+import type { LinkedEvents, LinkedProcess } from '../../env/node/linked-process.ts'
+import {
+  type FromShard,
+  notReady,
+  type Readinesses,
+  type ShardSpec,
+  type ShardStatus,
+  type ToShard,
+} from './messages.ts'
+
+export interface SupervisorWorld {
+  readonly env: Pick<Env, 'timers' | 'log'>
+  readonly spawn: (index: number, events: LinkedEvents<FromShard>) => LinkedProcess<ToShard>
+}
+
+export interface ShardEvents {
+  onChange(): void
+  onMetrics(message: Exclude<FromShard, { kind: 'status' }>): void
+}
+
+const BACKOFF_MS_MIN = 100
+const BACKOFF_MS_MAX = 10_000
+/** Time is counted in the supervisor's ticks of a second, so a pause of the whole machine is not held against a shard. */
+const UNRESPONSIVE_TICKS = 5
+const HUNG_TICKS = 60
+/** After serving for so long, a shard starts over with the shortest back-off. */
+const STABLE_TICKS = 30
+
+export class ShardProcess {
+  readonly index: number
+  readonly #world: SupervisorWorld
+  readonly #events: ShardEvents
+  readonly #log: Logger
+  #process: LinkedProcess<ToShard> | undefined
+  #spec: ShardSpec | undefined
+  #status: ShardStatus = { readiness: notReady('it is waiting for shard 0') }
+  #nodeId: number | undefined
+  #hasServed = false
+  #isRetired = false
+  #failure: ShardStatus['failure']
+  #starts = 0
+  #silentTicks = 0
+  #servedTicks = 0
+  #backoffMs = BACKOFF_MS_MIN
+  #backoff: Timer | undefined
+
+  constructor(
+    world: SupervisorWorld,
+    shard: { readonly index: number; readonly nodeId: number | undefined },
+    events: ShardEvents,
+  ) {
+    this.index = shard.index
+    this.#nodeId = shard.nodeId
+    this.#world = world
+    this.#events = events
+    this.#log = world.env.log.child({ shard: shard.index })
+  }
+
+  /** Undefined: it has yet to join. */
+  get nodeId(): number | undefined {
+    return this.#nodeId
+  }
+
+  get status(): ShardStatus {
+    return this.#status
+  }
+
+  /** Of the running process; undefined: there is none. */
+  get spec(): ShardSpec | undefined {
+    return this.#process && this.#spec
+  }
+
+  /** Why its last process could not start, or ended with an error while it was stopped. */
+  get failure(): ShardStatus['failure'] {
+    return this.#failure
+  }
+
+  get isDue(): boolean {
+    return this.#process === undefined && this.#backoff === undefined && !this.#isRetired
+  }
+
+  get isRetired(): boolean {
+    return this.#isRetired
+  }
+
+  get isUp(): boolean {
+    return this.#status.serving !== undefined && this.#silentTicks < UNRESPONSIVE_TICKS
+  }
+
+  get restarts(): number {
+    return Math.max(0, this.#starts - 1)
+  }
+
+  get readiness(): Readinesses {
+    return this.#silentTicks < UNRESPONSIVE_TICKS
+      ? this.#status.readiness
+      : notReady('it does not respond')
+  }
+
+  start(spec: ShardSpec): void {
+    this.#starts++
+    this.#spec = spec
+    this.#failure = undefined
+    this.#status = { readiness: notReady('it is starting') }
+    this.#process = this.#world.spawn(this.index, {
+      onMessage: (message) =>
+        message.kind === 'status'
+          ? this.#onStatus(message.status)
+          : this.#events.onMetrics(message),
+      onExit: (how) => this.#onExit(how),
+    })
+    this.#log.info('started a shard', { pid: this.#process.pid ?? null })
+    this.send({ kind: 'start', spec })
+  }
+
+  send(message: ToShard): void {
+    this.#process?.send(message)
+  }
+
+  /** Stops it cleanly if it serves, and otherwise kills it. */
+  retire(): void {
+    if (this.#isRetired) return
+    this.#isRetired = true
+    this.#backoff?.cancel()
+    if (this.isUp) this.send({ kind: 'stop' })
+    else this.#process?.kill()
+  }
+
+  tick(): void {
+    if (this.#process === undefined) return
+    if (this.isUp && ++this.#servedTicks >= STABLE_TICKS) this.#backoffMs = BACKOFF_MS_MIN
+    if (++this.#silentTicks !== HUNG_TICKS) return
+    this.#log.error('killing a shard that does not respond', { silentSeconds: HUNG_TICKS })
+    this.#process.kill()
+  }
+
+  #onStatus(status: ShardStatus): void {
+    this.#silentTicks = 0
+    this.#status = status
+    this.#nodeId = status.nodeId ?? this.#nodeId
+    this.#hasServed ||= status.serving !== undefined
+    // Shard 0 keeps the HTTP port. Any other node joins again, unless it was removed during this run.
+    if (status.isRemoved === true && this.index > 0) {
+      if (this.#hasServed) this.retire()
+      else this.#nodeId = undefined
+    }
+    this.#events.onChange()
+  }
+
+  #onExit({ code, signal, error }: ChildExit): void {
+    const { failure, isRemoved = false } = this.#status
+    const reason = failure?.message ?? error ?? signal ?? `exit status ${code}`
+    const isError = code !== 0 && signal === null && !(isRemoved && this.index > 0)
+    this.#failure = isError ? (failure ?? { message: reason, exitCode: 1 }) : undefined
+    this.#process = undefined
+    this.#silentTicks = 0
+    this.#servedTicks = 0
+    this.#status = { readiness: notReady('it has exited and will be restarted') }
+    const delayMs = this.#backoffMs
+    if (!this.#isRetired) {
+      this.#backoffMs = Math.min(BACKOFF_MS_MAX, 2 * delayMs)
+      this.#backoff = this.#world.env.timers.after(delayMs, () => {
+        this.#backoff = undefined
+        this.#events.onChange()
+      })
+    }
+    this.#events.onChange()
+    if (!this.#isRetired)
+      this.#log.error('a shard has exited and will be restarted', { reason, delayMs })
+  }
+}

@@ -1,0 +1,62 @@
+// `chronik start --shards`: decides how many shards run, and starts their supervisor.
+
+import type { Env } from '../../env/env.ts'
+import { startLinked } from '../../env/node/linked-process.ts'
+import { availableResources, type Resources } from '../../env/node/resources.ts'
+import type { RunningNode, StartWorld } from '../commands/start.ts'
+import type { LifeSigns } from '../life-signs.ts'
+import type { NodeOptions } from '../options-start.ts'
+import { checkNoneStranded, readStoredShards, shardsNeeded } from './directories.ts'
+import { autoShardCount, machineOptions } from './layout.ts'
+import { type MachinePlan, ShardSupervisor } from './supervisor.ts'
+
+const SECRET_BYTES = 32
+
+/** Undefined: one shard, which needs no supervisor. Fails with Failure, DiskError or StoreError. */
+export async function planMachine(
+  given: NodeOptions,
+  { disk, random }: Pick<Env, 'disk' | 'random'>,
+  { say, container }: Pick<StartWorld, 'say' | 'container'>,
+  resources: () => Resources = availableResources,
+): Promise<MachinePlan | undefined> {
+  const { shards = 1, dataDir, cluster } = given
+  const isAuto = shards === 'auto'
+  const stored = await readStoredShards(disk, dataDir)
+  const wanted = isAuto ? autoShardCount(resources(), cluster?.peers?.length ?? 1) : shards
+  const count = isAuto ? Math.max(wanted, shardsNeeded(stored)) : wanted
+  if (count > wanted) {
+    say(
+      `warning: --shards auto would run ${wanted} here, but ${dataDir} holds ${count} shards, so all of them run`,
+    )
+  }
+  checkNoneStranded(stored, count, dataDir)
+  if (count === 1) return undefined
+  const secret = Buffer.from(random.bytes(SECRET_BYTES)).toString('base64')
+  const options = machineOptions(given, { count, stored, secret })
+  return { options, count, isAuto, nodeIds: stored.nodeIds, container }
+}
+
+/** Resolves when all shards serve. Fails with Failure. */
+export async function startMachine(
+  plan: MachinePlan,
+  env: Env,
+  signs?: LifeSigns,
+): Promise<RunningNode> {
+  const supervisor = new ShardSupervisor(
+    { env, spawn: (index, events) => startLinked(['start', '--as-shard', String(index)], events) },
+    plan,
+  )
+  signs?.follow(() => supervisor.readiness())
+  const shards = await supervisor.started
+  if (plan.nodeIds.size > 0 && shards.length > plan.nodeIds.size) {
+    env.log.info(
+      'the new shards are empty; "chronik cluster balance --execute" moves partitions to them',
+    )
+  }
+  return {
+    ...shards[0]!,
+    shards,
+    leave: () => supervisor.leave(signs?.stoppingAfter),
+    stop: () => supervisor.stop(),
+  }
+}

@@ -1,0 +1,225 @@
+// Runs the shards of one machine (decision 0051). Every event leads to `#reconcile`, which starts what may run and tells the shards what
+// they need to know of each other.
+
+import type { Readiness } from '../../admin/cluster-admin.ts'
+import { Failure, usage } from '../../base/failure.ts'
+import { Level } from '../../base/format-level.ts'
+import { VERSION } from '../../base/version.ts'
+import { MEMBERS_MAX } from '../../controller/members/member-image.ts'
+import type { Timer } from '../../env/env.ts'
+import type { Container } from '../container.ts'
+import type { NodeOptions } from '../options-start.ts'
+import { type MachineOptions, shardOptions } from './layout.ts'
+import { MachineShutdown } from './machine-shutdown.ts'
+import type { Readinesses, Serving } from './messages.ts'
+import { MetricsRelay } from './metrics-relay.ts'
+import { ShardProcess, type SupervisorWorld } from './shard-process.ts'
+
+export interface MachinePlan {
+  readonly options: MachineOptions
+  readonly count: number
+  /** Shards for which the cluster has no room are left out, instead of failing the start. */
+  readonly isAuto: boolean
+  /** Of the shards that are members already, by index. */
+  readonly nodeIds: ReadonlyMap<number, number | undefined>
+  readonly container: Container | undefined
+}
+
+const TICK_MS = 1_000
+/** A start that has failed waits so long for the other shards, to report all their failures at once. */
+const FAILURE_TICKS = 3
+
+export class ShardSupervisor {
+  readonly #started = Promise.withResolvers<readonly Serving[]>()
+  /** Resolves when all shards serve. Fails with Failure if one can't start; no process is left then. */
+  readonly started = this.#started.promise
+  readonly #exited = Promise.withResolvers<void>()
+  readonly #world: SupervisorWorld
+  readonly #plan: MachinePlan
+  readonly #shards: readonly ShardProcess[]
+  readonly #first: ShardProcess
+  readonly #metrics: MetricsRelay
+  #phase: 'starting' | 'running' | 'stopping' = 'starting'
+  /** Whether new shards may join. `deferred`: the feature level is too low, and the machine runs without them meanwhile. */
+  #joins: 'unknown' | 'deferred' | 'open' = 'unknown'
+  #failedTicks = 0
+  #shutdown: MachineShutdown | undefined
+  #timer: Timer | undefined
+
+  constructor(world: SupervisorWorld, plan: MachinePlan) {
+    this.#world = world
+    this.#plan = plan
+    this.#shards = Array.from({ length: plan.count }, (_, index) => {
+      const shard = { index, nodeId: plan.nodeIds.get(index) }
+      return new ShardProcess(world, shard, {
+        onChange: () => this.#reconcile(),
+        onMetrics: (message) =>
+          message.kind === 'metrics'
+            ? this.#metrics.onPage(index, message.page)
+            : this.#metrics.collect(),
+      })
+    })
+    this.#first = this.#shards[0]!
+    this.#metrics = new MetricsRelay(world.env.timers, this.#shards)
+    this.#tick()
+  }
+
+  readiness(): Readiness {
+    return readinessOf(this.#expected).serving
+  }
+
+  /** Resolves when the cluster can do without this machine, or `chronik.stop.wait.ms` have passed. */
+  leave(onWaiting?: (waitsFor: string) => void): Promise<void> {
+    this.#shutdown ??= new MachineShutdown(this.#first.nodeId ?? 0, onWaiting)
+    this.#reconcile()
+    return this.#shutdown.done
+  }
+
+  /** Resolves when all processes have ended. Fails with Failure if a shard could not stop cleanly. */
+  async stop(): Promise<void> {
+    const up = this.#shards.filter(({ isUp }) => isUp)
+    await this.#endAll()
+    const failure = this.#failureOf(up)
+    if (failure !== undefined) throw failure
+  }
+
+  #endAll(): Promise<void> {
+    this.#phase = 'stopping'
+    this.#metrics.finish()
+    for (const shard of this.#shards) shard.retire()
+    this.#reconcile()
+    return this.#exited.promise
+  }
+
+  /** The shards that should be serving. */
+  get #expected(): readonly ShardProcess[] {
+    return this.#shards.filter(
+      ({ isRetired, nodeId }) => !isRetired && (this.#joins !== 'deferred' || nodeId !== undefined),
+    )
+  }
+
+  #tick(): void {
+    this.#timer = this.#world.env.timers.after(TICK_MS, () => this.#tick())
+    for (const shard of this.#shards) shard.tick()
+    if (this.#shards.some(({ failure }) => failure !== undefined)) this.#failedTicks++
+    this.#reconcile()
+  }
+
+  #reconcile(): void {
+    if (this.#phase === 'stopping') {
+      if (this.#shards.some(({ spec }) => spec !== undefined)) return
+      this.#timer?.cancel()
+      return this.#exited.resolve()
+    }
+    const failure = this.#phase === 'starting' ? this.#failureOf(this.#shards) : undefined
+    if (failure !== undefined) return this.#onStartFailure(failure)
+    const refusal = this.#decideJoins()
+    if (refusal !== undefined) return this.#abort(refusal)
+    this.#startDue()
+    const expected = this.#expected
+    const up = expected.filter(({ isUp }) => isUp)
+    this.#first.send({
+      kind: 'machine',
+      health: expected.map(({ index, isUp, restarts }) => ({ index, isUp, restarts })),
+      others: readinessOf(expected.slice(1)),
+    })
+    this.#shutdown?.advance(up)
+    if (this.#phase === 'starting' && up.length === expected.length) {
+      this.#phase = 'running'
+      this.#started.resolve(up.flatMap(({ status }) => status.serving ?? []))
+    }
+  }
+
+  /** Members start at once, since the metadata may need their votes. New shards wait until shard 0 serves. */
+  #startDue(): void {
+    const { options } = this.#plan
+    if (this.#first.isDue) this.#start(this.#first, options)
+    if (this.#first.nodeId === undefined) return
+    const machine = String(this.#first.nodeId)
+    // Shard 0 can't replace a lost disk before every other member responds, its own shards included.
+    const mayJoin = this.#joins === 'open' || (this.#joins === 'unknown' && this.#mayReplaceDisk)
+    for (const shard of this.#shards.slice(1)) {
+      const { index, nodeId, spec } = shard
+      if (shard.isDue && (nodeId !== undefined || mayJoin)) {
+        this.#start(shard, shardOptions(options, { index, nodeId, machine }))
+      } else if (spec !== undefined && spec.options.machine !== machine) {
+        // Shard 0 has joined again under a new id, which the shard takes as its machine when it restarts.
+        shard.send({ kind: 'stop' })
+      }
+    }
+  }
+
+  get #mayReplaceDisk(): boolean {
+    const isMember = this.#first.status.nodeId !== undefined
+    return isMember && this.#plan.options.cluster.lostDirectory !== undefined
+  }
+
+  #start(shard: ShardProcess, options: NodeOptions): void {
+    const { count, container } = this.#plan
+    shard.start({ index: shard.index, count, options, container, version: VERSION })
+  }
+
+  /** Returns the reason if the machine can't start. */
+  #decideJoins(): Failure | undefined {
+    const { log } = this.#world.env
+    const { serving } = this.#first.status
+    if (serving === undefined || this.#joins === 'open') return undefined
+    if (serving.level < Level.MEMBERSHIP) {
+      if (this.#joins === 'unknown') {
+        log.warn(
+          `only shard 0 runs until feature level ${Level.MEMBERSHIP}: upgrade all nodes, then run "chronik cluster upgrade"`,
+        )
+      }
+      this.#joins = 'deferred'
+      return undefined
+    }
+    this.#joins = 'open'
+    const surplus = this.#shards
+      .filter(({ nodeId, spec }) => nodeId === undefined && spec === undefined)
+      .slice(MEMBERS_MAX - serving.members)
+    if (surplus.length === 0) return undefined
+    const { count, isAuto } = this.#plan
+    const text = `a cluster has at most ${MEMBERS_MAX} nodes, so this machine can run only ${count - surplus.length} of ${count} shards`
+    if (!isAuto && this.#phase === 'starting') return usage(`${text}; lower --shards`)
+    log.warn(text)
+    for (const shard of surplus) shard.retire()
+    return undefined
+  }
+
+  #onStartFailure(failure: Failure): void {
+    for (const shard of this.#shards) if (shard.failure !== undefined) shard.retire()
+    const isSettled = this.#shards.every(({ spec, isUp }) => spec === undefined || isUp)
+    if (isSettled || this.#failedTicks >= FAILURE_TICKS) this.#abort(failure)
+  }
+
+  #abort(failure: Failure): void {
+    void this.#endAll().then(() => this.#started.reject(failure))
+  }
+
+  #failureOf(shards: readonly ShardProcess[]): Failure | undefined {
+    const failed = shards.flatMap(({ index, failure }) => (failure ? [{ index, ...failure }] : []))
+    if (failed[0] === undefined) return undefined
+    const text = failed.map(({ index, message }) => `shard ${index}: ${message}`).join('\n')
+    const hint = lostDirectoriesHint(text, this.#plan.options.cluster.lostDirectory)
+    return new Failure(text + hint, { exitCode: failed[0].exitCode })
+  }
+}
+
+/** Each shard names only its own directory, but they share the option. */
+function lostDirectoriesHint(failures: string, given: string | undefined): string {
+  const named = failures.match(/(?<=once with --lost-directory )\S+(?=: )/g) ?? []
+  const all = new Set([...(given?.split(',') ?? []), ...named])
+  if (named.length === 0 || all.size === 1) return ''
+  return `\nIf all of these directories are permanently lost, name them together: --lost-directory ${[...all].join(',')}`
+}
+
+function readinessOf(shards: readonly ShardProcess[]): Readinesses {
+  const of = (kind: keyof Readinesses): Readiness => {
+    for (const { index, readiness } of shards) {
+      const own = readiness[kind]
+      if (!own.ready) return { ...own, reason: `shard ${index}: ${own.reason}` }
+    }
+    return { ready: true }
+  }
+  return { serving: of('serving'), inSync: of('inSync') }
+}

@@ -1,0 +1,67 @@
+// A second process of this program that exchanges messages with its parent, shares its output, and never outlives it.
+
+import { spawn } from 'node:child_process'
+import { type ChildExit, startGuard } from './child-process.ts'
+import { thisProgram } from './this-program.ts'
+
+export interface LinkedProcess<Sent> {
+  readonly pid: number | undefined
+  /** Dropped if the process has ended. */
+  send(message: Sent): void
+  kill(): void
+}
+
+export interface LinkedEvents<Received> {
+  onMessage(message: Received): void
+  /** Once, after the last message. */
+  onExit(how: ChildExit): void
+}
+
+/** A send fails only if the other process is gone, which an event reports. */
+const ignoreClosedChannel = (): void => {}
+
+export function startLinked<Sent extends object, Received>(
+  args: readonly string[],
+  events: LinkedEvents<Received>,
+): LinkedProcess<Sent> {
+  const self = thisProgram()
+  const child = spawn(self.program, [...self.args, ...args], {
+    stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+    serialization: 'advanced',
+  })
+  // A process that hangs or is paused can't notice that its parent has died.
+  const guard = child.pid === undefined ? undefined : startGuard(child.pid, 'KILL')
+  let failure: { readonly error: string } | undefined
+  child.on('error', ({ message }) => (failure = { error: message }))
+  child.on('message', (message) => events.onMessage(message as Received))
+  child.on('exit', () => guard?.kill('SIGKILL'))
+  child.on('close', (code, signal) => events.onExit({ code, signal, ...failure }))
+  return {
+    pid: child.pid,
+    send: (message) => {
+      if (child.connected) child.send(message, ignoreClosedChannel)
+    },
+    kill: () => void child.kill('SIGKILL'),
+  }
+}
+
+export interface ParentLink<Sent, Received> {
+  send(message: Sent): void
+  onMessage(listener: (message: Received) => void): void
+  /** Ends this process, after the messages that were sent before. */
+  exit(code: number): void
+}
+
+/** Undefined unless `startLinked` started this process. */
+export function linkToParent<Sent, Received>(): ParentLink<Sent, Received> | undefined {
+  if (!process.connected) return undefined
+  process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'))
+  let sent: Promise<unknown> = Promise.resolve()
+  return {
+    send: (message) => {
+      sent = new Promise((resolve) => void process.send?.(message, undefined, {}, resolve))
+    },
+    onMessage: (listener) => void process.on('message', (message) => listener(message as Received)),
+    exit: (code) => void sent.then(() => process.exit(code)),
+  }
+}
