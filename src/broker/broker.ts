@@ -19,9 +19,9 @@ import { nodePrincipal } from '../security/principal.ts'
 import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts'
 import type { Share } from '../share/share.ts'
 import { servedApis } from './api-table.ts'
-import { ClientListener } from './client-listener.ts'
+import { ClientListener } from './connection/client-listener.ts'
 import { ClusterView } from './cluster-view.ts'
-import { declareConnectionMetrics } from './connection-metrics.ts'
+import { declareConnectionMetrics } from './connection/connection-metrics.ts'
 import { Deadlines } from './deadlines.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { FetchSessions } from './fetch/fetch-sessions.ts'
@@ -40,7 +40,7 @@ import { type OlderRecordsOf, Partitions } from './partitions.ts'
 import { ProducerIds } from './producer-ids.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import { Throttling } from './quotas/throttling.ts'
-import { RequestBudget } from './request-budget.ts'
+import { type RequestBudgets, requestBudgets } from './connection/request-budget.ts'
 import { RequestMetrics } from './request-metrics.ts'
 import type { Services } from './services.ts'
 import { TokenSecrets } from './token-secrets.ts'
@@ -79,10 +79,6 @@ export interface BoundListener {
 
 /** Answered bytes that wait for the answer to an earlier request of their connection. */
 const HELD_BYTES_MAX = 64 * 1024 * 1024
-/** Of the room for requests, what small ones have beside it. */
-const RESERVE_SHARE = 1 / 16
-/** And what those have who have not logged in. */
-const STRANGERS_SHARE = 1 / 16
 /** Of lines that clients can provoke. */
 const LOG_INTERVAL_MS = 1_000
 
@@ -104,9 +100,7 @@ export class Broker {
   readonly #balance: LeaderBalance
   readonly #logins: ListenerLogins
   readonly #revocations: Revocations
-  readonly #budget: RequestBudget
-  readonly #reserve: RequestBudget
-  readonly #strangers: RequestBudget
+  readonly #budgets: RequestBudgets
   readonly #throttling: Throttling
 
   constructor(options: BrokerOptions) {
@@ -121,10 +115,7 @@ export class Broker {
     this.registry = this.#services.registry
     this.#balance = new LeaderBalance({ env, host, metadata: controller })
     this.#housekeeping = new Housekeeping(this.#services)
-    const bytesMax = config['chronik.inflight.bytes.max']
-    this.#budget = new RequestBudget({ bytesMax })
-    this.#reserve = new RequestBudget({ bytesMax: bytesMax * RESERVE_SHARE })
-    this.#strangers = new RequestBudget({ bytesMax: bytesMax * STRANGERS_SHARE })
+    this.#budgets = requestBudgets(config['chronik.inflight.bytes.max'])
     const apis = servedApis(this.#services)
     const counting =
       options.metrics && new RequestMetrics(options.metrics, { clock: env.clock, apis })
@@ -135,9 +126,7 @@ export class Broker {
       clock: env.clock,
       timers: env.timers,
       dispatcher,
-      budget: this.#budget,
-      reserve: this.#reserve,
-      strangers: this.#strangers,
+      budgets: this.#budgets,
       quietLog: new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS }),
       counts: { total: 0, byHost: new Map<string, number>() },
       connectionLimits: () => {
@@ -247,7 +236,7 @@ export class Broker {
     for (const listener of this.#listeners) connections += listener.connectionCount
     return {
       connections,
-      requestBytes: this.#budget.bytes + this.#reserve.bytes + this.#strangers.bytes,
+      requestBytes: Object.values(this.#budgets).reduce((sum, { bytes }) => sum + bytes, 0),
       fetchSessions: this.#services.fetchSessions.size,
       waiting: this.#services.deadlines.size + this.#services.longPolls.size,
     }

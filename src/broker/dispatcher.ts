@@ -24,7 +24,7 @@ import {
 import type { LimitsOfUser } from './quotas/client-quotas.ts'
 import type { RequestCharge } from './quotas/request-charge.ts'
 import type { CountedRequest, RequestMetrics } from './request-metrics.ts'
-import { sendsAway } from './stray-client.ts'
+import { isRedirect } from './connection/misrouted-client.ts'
 
 /** What the connection does in the request's turn. */
 export interface Answer {
@@ -34,7 +34,7 @@ export interface Answer {
   /** How long the client is not heard after it, since it has used up a quota. */
   readonly throttleMs: number
   /** Another node has what was asked for, or some of it. */
-  readonly sendsAway?: boolean
+  readonly redirects?: boolean
   /** To be called once the chunks have left; perhaps never. */
   readonly onSent?: (() => void) | undefined
 }
@@ -101,7 +101,7 @@ export interface RequestOrigin extends Pick<
   | 'clientHost'
   | 'connectedAtMs'
   | 'login'
-  | 'keepsComing'
+  | 'isMisrouted'
   | 'onConnectionClosed'
 > {
   /** Called when a request that was not accepted at its start is accepted, ahead of its answer. */
@@ -157,12 +157,12 @@ export function served<Request, Response>(
       const encode = (outcome: Outcome<Response>): Answer => {
         if (outcome === NO_REPLY) return NO_ANSWER
         if (outcome === CLOSE_CONNECTION) return CLOSE
-        errors.length = 0
+        if (errors.length > 0) errors.length = 0
         findErrors(outcome, note)
         if (onError !== undefined) errors.forEach(onError)
-        const isOthers = errors.some(sendsAway)
+        const redirects = errors.some(isRedirect)
         const chunks = encodeResponse(api, version, correlationId, outcome)
-        return response(chunks, isOthers, handler.onceSent?.(outcome))
+        return response(chunks, redirects, handler.onceSent?.(outcome))
       }
       const fail = (error: unknown): Answer => {
         report(log, api.name, version, error)
@@ -235,12 +235,12 @@ function report(log: Logger, api: string, version: number, error: unknown): void
 
 function response(
   chunks: readonly Uint8Array[],
-  isOthers: boolean,
+  redirects: boolean,
   onSent: (() => void) | undefined,
 ): Answer {
   let bytes = 0
   for (const chunk of chunks) bytes += chunk.length
-  return { kind: 'response', chunks, bytes, throttleMs: 0, sendsAway: isOthers, onSent }
+  return { kind: 'response', chunks, bytes, throttleMs: 0, redirects, onSent }
 }
 
 /** What a connection gives its requests to. */
@@ -306,7 +306,7 @@ export class Dispatcher {
       login: from.login,
       charge: from.limits?.charge(clientId, header.apiKey === PRODUCE_KEY ? frame.length : 0),
       connectedAtMs: from.connectedAtMs,
-      keepsComing: from.keepsComing,
+      isMisrouted: from.isMisrouted,
       onConnectionClosed: from.onConnectionClosed,
     }
     const served = api ?? this.#apiVersions

@@ -49,8 +49,8 @@ export interface RequestContext extends Asker {
   readonly charge: RequestCharge | undefined
   /** When the connection was accepted, by the monotonic clock. */
   readonly connectedAtMs: number
-  /** Whether the client has come again and again for seconds, though it was told to ask another node. */
-  readonly keepsComing: () => boolean
+  /** True if the client has ignored redirects to another node for seconds. */
+  readonly isMisrouted: () => boolean
   /** Calls back once if the connection closes; returns the function that takes the callback off again. */
   onConnectionClosed(callback: () => void): () => void
 }

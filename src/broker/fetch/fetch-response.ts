@@ -93,14 +93,14 @@ export class FetchResponseBuilder {
   #withLeader(entry: FetchEntry, data: PartitionData): PartitionData {
     const context = this.#context
     const leaders = (this.#leaders ??= new CurrentLeaders(this.#cluster, context))
-    const isMisrouted = data.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER
+    const isRedirect = data.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER
     if (context.version < CURRENT_LEADER_SINCE) {
-      if (!isMisrouted || !context.keepsComing()) return data
+      if (!isRedirect || !context.isMisrouted()) return data
       // After leaders have changed back and forth, librdkafka may believe that it was told to read from this follower, which Kafka
       // would let it do. For five minutes, only another preferred replica takes it away.
       return { ...data, preferredReadReplica: leaders.findOther(entry).leaderId }
     }
-    if (isMisrouted) return { ...data, currentLeader: leaders.findOther(entry) }
+    if (isRedirect) return { ...data, currentLeader: leaders.findOther(entry) }
     // This node may lead, under another epoch.
     if (data.errorCode !== ErrorCode.FENCED_LEADER_EPOCH) return data
     return { ...data, currentLeader: leaders.find(entry) }

@@ -2,8 +2,8 @@
 
 import type { Env, Timer } from '../../env/env.ts'
 import { principalText } from '../../security/principal.ts'
-import type { ClientConnection } from '../client-connection.ts'
-import type { ClientListener } from '../client-listener.ts'
+import type { ClientConnection } from '../connection/client-connection.ts'
+import type { ClientListener } from '../connection/client-listener.ts'
 import type { Deadlines } from '../deadlines.ts'
 
 /** Many changes in a row cost one look at the connections. */
@@ -47,7 +47,7 @@ export class Revocations {
     const names = new Set<string>()
     for (const { connections } of this.#listeners) {
       for (const connection of connections) {
-        const { revoked } = connection
+        const { revoked } = connection.session
         if (revoked === undefined) continue
         ended.push(connection)
         if (names.size < NAMES_LOGGED_MAX) names.add(principalText(revoked))

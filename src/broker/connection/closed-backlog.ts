@@ -2,11 +2,11 @@
 // are still stored, as in Kafka. All other requests of a closed connection are dropped: the client never learns their outcome, so it
 // retries them elsewhere, and a late original could overtake or undo the retry.
 
-import { PRODUCE_KEY } from '../protocol/api-keys.ts'
-import { ProtocolError } from '../protocol/errors.ts'
-import { readRequestHeader } from '../protocol/headers.ts'
-import { produce } from '../protocol/messages/produce.ts'
-import { Reader } from '../protocol/reader.ts'
+import { PRODUCE_KEY } from '../../protocol/api-keys.ts'
+import { ProtocolError } from '../../protocol/errors.ts'
+import { readRequestHeader } from '../../protocol/headers.ts'
+import { produce } from '../../protocol/messages/produce.ts'
+import { Reader } from '../../protocol/reader.ts'
 
 /** Per listener. Closed connections hold no file descriptor, so nothing else bounds how many there are. */
 export const BACKLOG_BYTES_MAX = 128 * 1024 * 1024

@@ -1,30 +1,30 @@
 // One named listener: accepts clients within the bounds on connections, and closes those that stay idle or stall.
 
-import { assert } from '../base/assert.ts'
-import type { Clock, Timer, Timers } from '../env/env.ts'
-import type { Connection, NetAddress, NetListener, Network } from '../env/network.ts'
-import type { QuietLog } from '../env/quiet-log.ts'
-import { failedLoginFields } from '../security/audit.ts'
-import { ANONYMOUS, type Principal } from '../security/principal.ts'
+import { assert } from '../../base/assert.ts'
+import type { Clock, Timer, Timers } from '../../env/env.ts'
+import type { Connection, NetAddress, NetListener, Network } from '../../env/network.ts'
+import type { QuietLog } from '../../env/quiet-log.ts'
+import { failedLoginFields } from '../../security/audit.ts'
+import { ANONYMOUS, type Principal } from '../../security/principal.ts'
 import { ClientConnection } from './client-connection.ts'
 import { ClosedBacklog } from './closed-backlog.ts'
 import type { ConnectionLimits } from './connection-options.ts'
-import type { Dispatcher } from './dispatcher.ts'
-import type { ListenerEncryption } from './listener-encryption.ts'
-import type { BeginLogin } from './login/logins.ts'
-import type { ClientQuotas } from './quotas/client-quotas.ts'
-import type { ConnectionRates } from './quotas/connection-rates.ts'
-import type { RequestBudget } from './request-budget.ts'
+import type { Dispatcher } from '../dispatcher.ts'
+import type { ListenerEncryption } from '../listener-encryption.ts'
+import type { BeginLogin } from '../login/logins.ts'
+import type { ClientQuotas } from '../quotas/client-quotas.ts'
+import type { ConnectionRates } from '../quotas/connection-rates.ts'
+import type { RequestBudgets } from './request-budget.ts'
 
 /** How often idle and stalled connections are looked for, at least. */
 const WATCH_MS_MAX = 5_000
-/** How long requests in work may take to be answered when the listener closes. */
+/** How long in-flight requests may take to be answered when the listener closes. */
 const FINISH_MS_MAX = 1_000
-/** How long a large request may stand still while the node has no room for others. */
+/** How long a large request may stall while the request budget is exhausted. */
 const STALL_MS_MAX = 5_000
 
-/** How long a client may take to log in. */
-const LOGIN_MS_MAX = 60_000
+/** How long a client may take to authenticate. */
+const AUTHENTICATION_MS_MAX = 60_000
 
 export interface ConnectionCounts {
   /** Over all listeners. */
@@ -36,19 +36,16 @@ export interface ClientListenerOptions {
   readonly name: string
   /** Absent: it is given its connections. */
   readonly bind?: NetAddress
-  /** Absent: bytes go as they are. */
+  /** Absent: the listener has no TLS. */
   readonly encryption?: ListenerEncryption | undefined
   readonly network: Network
   readonly clock: Clock
   readonly timers: Timers
   readonly dispatcher: Dispatcher
-  /** Absent: clients need not log in. */
+  /** Absent: the listener has no SASL. */
   readonly beginLogin?: BeginLogin | undefined
   readonly limits: ConnectionLimits
-  readonly budget: RequestBudget
-  /** See ClientConnectionOptions. */
-  readonly reserve: RequestBudget
-  readonly strangers: RequestBudget
+  readonly budgets: RequestBudgets
   readonly quietLog: QuietLog
   /** Shared by the listeners of a node. */
   readonly counts: ConnectionCounts
@@ -57,7 +54,7 @@ export interface ClientListenerOptions {
     readonly connectionsMax: number
     readonly connectionsPerHostMax: number
   }
-  /** Absent: its clients are held to none. */
+  /** Absent: no quotas apply. */
   readonly quotas?: ClientQuotas
   /** Absent: they connect as fast as they like. */
   readonly rates?: ConnectionRates
@@ -99,12 +96,12 @@ export class ClientListener {
     return this.#refused
   }
 
-  /** Connections that were to be encrypted and came to nothing. */
+  /** Failed TLS handshakes. */
   get handshakesFailed(): number {
     return this.#handshakesFailed
   }
 
-  /** Logins that failed. */
+  /** Failed SASL authentications. */
   get loginsRefused(): number {
     return this.#loginsRefused
   }
@@ -154,7 +151,7 @@ export class ClientListener {
     this.#watch()
   }
 
-  /** Stops accepting, lets the requests in work be answered for a moment, and ends the connections. */
+  /** Stops accepting, lets the in-flight requests be answered for a moment, and ends the connections. */
   async close(): Promise<void> {
     this.#closed = true
     this.#watchTimer?.cancel()
@@ -201,7 +198,7 @@ export class ClientListener {
       principal,
       backlog: this.#backlog,
       onThrottled: (ms) => (this.#throttledMs += ms),
-      onLoginRefused: () => this.#loginsRefused++,
+      onAuthenticationFailed: () => this.#loginsRefused++,
       onClosed: (closed) => this.#forget(closed),
     })
     this.#connections.add(client)
@@ -233,7 +230,7 @@ export class ClientListener {
   }
 
   #closeIdle(): void {
-    const { idleMsMax, clock, budget, quietLog } = this.#options
+    const { idleMsMax, clock, budgets, quietLog } = this.#options
     const nowMs = clock.monotonicMs()
     for (const connection of this.#connections) {
       const idleSinceMs = connection.idleSinceMs
@@ -241,15 +238,18 @@ export class ClientListener {
         connection.close()
         continue
       }
-      const strangerSinceMs = connection.strangerSinceMs
-      if (strangerSinceMs !== undefined && nowMs - strangerSinceMs > LOGIN_MS_MAX) {
+      const { unauthenticatedSinceMs } = connection.session
+      if (
+        unauthenticatedSinceMs !== undefined &&
+        nowMs - unauthenticatedSinceMs > AUTHENTICATION_MS_MAX
+      ) {
         connection.close()
         continue
       }
-      // Where others wait for room, nobody may hold it with a request that does not come.
+      // A stalled request must not hold its reservation while others wait for the budget.
       const arrivingSinceMs = connection.arrivingSinceMs
       if (arrivingSinceMs === undefined) continue
-      if (!budget.exhausted && !budget.hugeShareTaken) continue
+      if (!budgets.main.exhausted && !budgets.main.hugeShareTaken) continue
       if (nowMs - arrivingSinceMs <= STALL_MS_MAX) continue
       quietLog.warn(
         'a connection was closed: the client stalled in the middle of a request while other requests were waiting',

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { asNodeId } from '../base/brand.ts'
-import { APIS } from '../protocol/apis.ts'
-import { ErrorCode } from '../protocol/error-codes.ts'
-import { batchOf, fetchRequest, produceRequest, rigFor } from './testing/requests.ts'
+import { asNodeId } from '../../base/brand.ts'
+import { APIS } from '../../protocol/apis.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { batchOf, fetchRequest, produceRequest, rigFor } from '../testing/requests.ts'
 
 test('a client is sent to the leader when this node is not it', async (t) => {
   const rig = await rigFor(t)

@@ -1,6 +1,6 @@
 // What the listeners tell of their clients.
 
-import type { Metrics } from '../base/metrics/registry.ts'
+import type { Metrics } from '../../base/metrics/registry.ts'
 import type { ClientListener } from './client-listener.ts'
 
 export function declareConnectionMetrics(

@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { APIS } from '../protocol/apis.ts'
-import { encodeRequest } from '../protocol/requests.ts'
-import { batchOf, fetchRequest, produce, produceRequest } from './testing/requests.ts'
-import type { RawClient } from './testing/raw-client.ts'
-import { openRig, type RigOptions } from './testing/rig.ts'
+import { APIS } from '../../protocol/apis.ts'
+import { encodeRequest } from '../../protocol/requests.ts'
+import { batchOf, fetchRequest, produce, produceRequest } from '../testing/requests.ts'
+import type { RawClient } from '../testing/raw-client.ts'
+import { openRig, type RigOptions } from '../testing/rig.ts'
 
 async function rigFor(t: TestContext, options: RigOptions = {}) {
   const rig = await openRig(options)

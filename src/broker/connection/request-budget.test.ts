@@ -11,7 +11,7 @@ test('however many wait, all are resumed, though each is answered at once', () =
   budget.take(100)
   let answered = 0
   for (let i = 0; i < 10_000; i++) {
-    budget.whenRoom(() => {
+    budget.whenAvailable(() => {
       budget.take(1)
       answered++
       budget.give(1)
@@ -29,10 +29,10 @@ test('one that found no room is resumed again when another gives some back meanw
   let admitted = false
   const huge = (): void => {
     if (budget.admits(4 * MIB)) admitted = true
-    else budget.whenRoom(huge)
+    else budget.whenAvailable(huge)
   }
-  budget.whenRoom(huge)
-  budget.whenRoom(() => budget.give(4 * MIB))
+  budget.whenAvailable(huge)
+  budget.whenAvailable(() => budget.give(4 * MIB))
   budget.give(6 * MIB)
   assert.ok(admitted)
 })
@@ -41,7 +41,7 @@ test('one that was forgotten meanwhile is not resumed', () => {
   const budget = new RequestBudget({ bytesMax: 1 })
   budget.take(1)
   const gone = (): void => assert.fail('it is gone')
-  budget.whenRoom(() => budget.forget(gone))
-  budget.whenRoom(gone)
+  budget.whenAvailable(() => budget.forget(gone))
+  budget.whenAvailable(gone)
   budget.give(1)
 })

@@ -1,13 +1,28 @@
-// How many bytes of requests the node holds at once, over all connections: those it works on, and large ones that are
-// arriving, which count in full from the start. Past the bound, connections stop reading their sockets until some of it is
-// answered, so that TCP slows the senders. Huge ones share a part of the bound: however slowly they arrive, the requests that
-// clients commonly send find room beside them.
+// Limits the bytes of requests that a node holds, over all connections: in-flight requests, and large ones that are arriving, which
+// count in full from the start. At the limit, connections stop reading their sockets, so TCP applies backpressure. Huge requests share
+// a part of the budget: however slowly they arrive, ordinary requests fit beside them.
 
-import { assert } from '../base/assert.ts'
+import { assert } from '../../base/assert.ts'
 
 /** Larger than what a client sends with default settings (about 1 MB a request). */
 const HUGE_BYTES_MIN = 2 * 1024 * 1024
 const HUGE_SHARE = 0.5
+/** The size of each additional budget, relative to the main one. */
+const ADDITIONAL_SHARE = 1 / 16
+
+/**
+ * `small` admits small requests without records while `main` is exhausted, so that they do not wait for the producers' commits.
+ * `unauthenticated` keeps clients that have not authenticated from exhausting `main`.
+ */
+export type RequestBudgets = Readonly<Record<'main' | 'small' | 'unauthenticated', RequestBudget>>
+
+export function requestBudgets(bytesMax: number): RequestBudgets {
+  return {
+    main: new RequestBudget({ bytesMax }),
+    small: new RequestBudget({ bytesMax: bytesMax * ADDITIONAL_SHARE }),
+    unauthenticated: new RequestBudget({ bytesMax: bytesMax * ADDITIONAL_SHARE }),
+  }
+}
 
 export class RequestBudget {
   readonly #bytesMax: number
@@ -53,9 +68,8 @@ export class RequestBudget {
   give(bytes: number): void {
     this.#bytes -= bytes
     if (bytes >= HUGE_BYTES_MIN) this.#hugeBytes -= bytes
-    assert(this.#bytes >= 0, () => `${this.#bytes} bytes of requests in work`)
-    assert(this.#hugeBytes >= 0, () => `${this.#hugeBytes} bytes of huge requests in work`)
-    this.#resume()
+    assert(this.#bytes >= 0 && this.#hugeBytes >= 0, 'a request was refunded twice')
+    if (this.#waiting.size > 0 || this.#resuming) this.#resume()
   }
 
   /**
@@ -80,8 +94,8 @@ export class RequestBudget {
     }
   }
 
-  /** Calls `resume` once when there may be room again. */
-  whenRoom(resume: () => void): void {
+  /** Calls `resume` once when the budget may admit requests again. */
+  whenAvailable(resume: () => void): void {
     this.#waiting.add(resume)
   }
 

@@ -5,12 +5,12 @@ import { once } from 'node:events'
 import * as net from 'node:net'
 import { test, type TestContext } from 'node:test'
 import * as tls from 'node:tls'
-import { TestAuthority } from '../env/node/testing/certificates.ts'
-import { APIS } from '../protocol/apis.ts'
-import { encodeRequest } from '../protocol/requests.ts'
+import { TestAuthority } from '../../env/node/testing/certificates.ts'
+import { APIS } from '../../protocol/apis.ts'
+import { encodeRequest } from '../../protocol/requests.ts'
 import { BACKLOG_BYTES_MAX, ClosedBacklog } from './closed-backlog.ts'
-import { batchOf, fetchRequest, produceRequest, rigFor } from './testing/requests.ts'
-import type { RigOptions } from './testing/rig.ts'
+import { batchOf, fetchRequest, produceRequest, rigFor } from '../testing/requests.ts'
+import type { RigOptions } from '../testing/rig.ts'
 
 const HEADER = { correlationId: 1, clientId: 'c' }
 

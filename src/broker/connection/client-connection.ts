@@ -1,0 +1,250 @@
+// One client's connection. It moves requests through its parts, and decides when the connection ends.
+//
+//   socket → RequestQueue (memory budgets) → ClientSession (SASL) → dispatcher → ResponseQueue (order, in-flight limits) → socket
+//
+// A request starts when the previous one is accepted (handler.ts). While none can start, the socket is not read, so TCP applies
+// backpressure. When the client closes, its queued acks=0 requests still start (closed-backlog.ts).
+
+import { ProtocolError } from '../../protocol/errors.ts'
+import { type Answer, NO_ANSWER, type Started } from '../dispatcher.ts'
+import type { Mute } from '../quotas/mute.ts'
+import { Backpressure } from './backpressure.ts'
+import { ClientSession } from './client-session.ts'
+import { isUnacknowledgedProduce } from './closed-backlog.ts'
+import type { ClientConnectionOptions } from './connection-options.ts'
+import { MisroutedClient } from './misrouted-client.ts'
+import type { RequestBudget } from './request-budget.ts'
+import { RequestQueue } from './request-queue.ts'
+import { type InFlight, ResponseQueue } from './response-queue.ts'
+
+/** A client that sees an authentication error and the disconnect at once overlooks the error, and retries. */
+const FAILED_AUTHENTICATION_DELAY_MS = 500
+
+const BACKLOG_FULL =
+  'acks=0 requests were dropped: their connection closed, and too many requests from closed connections are already queued'
+
+export class ClientConnection {
+  readonly remoteHost: string
+  readonly session: ClientSession
+  readonly #options: ClientConnectionOptions
+  readonly #requests: RequestQueue
+  readonly #responses: ResponseQueue
+  readonly #backpressure: Backpressure
+  readonly #misrouted = new MisroutedClient()
+  /** Throttles a client that has exceeded its quota. */
+  readonly #mute: Mute | undefined
+  /** `closing`: what was written is being sent, and nothing else happens. */
+  #state: 'open' | 'closing' | 'closed' = 'open'
+  /** `finishing`: it closes once the in-flight requests have completed. */
+  #intake: 'stopped' | 'serving' | 'finishing' = 'stopped'
+  /** The request that the next one waits for. */
+  #unaccepted: InFlight | undefined
+  #isPumping = false
+  /** Set while the socket is closed and acks=0 requests are still queued. */
+  #releaseBacklog: (() => void) | undefined
+  #lastActiveMs: number
+
+  constructor(options: ClientConnectionOptions) {
+    const { connection, clock, limits } = options
+    this.#options = options
+    this.remoteHost = connection.remote.host
+    this.#lastActiveMs = clock.monotonicMs()
+    this.session = new ClientSession(options, {
+      onAccepted: () => {
+        this.#unaccepted = undefined
+        this.#pump()
+      },
+      isMisrouted: () => this.#misrouted.isPersistent(clock.monotonicMs()),
+      onAuthenticationFailed: () => {
+        options.onAuthenticationFailed()
+        this.#stopServing()
+        options.timers.after(FAILED_AUTHENTICATION_DELAY_MS, () => this.finish())
+      },
+    })
+    this.#requests = new RequestQueue(options.budgets, this.session, limits.requestBytesMax)
+    this.#responses = new ResponseQueue(connection, limits)
+    this.#backpressure = new Backpressure(options)
+    this.#mute = options.quotas?.mute(() => {
+      this.#lastActiveMs = clock.monotonicMs()
+      this.#pump()
+    })
+    connection.start({
+      onData: (chunk) => {
+        this.#receive(chunk)
+        this.#pump()
+      },
+      room: (bytesMin) => this.#requests.lendBuffer(bytesMin),
+      onClose: (_error, unread) => this.#onSocketClosed(unread),
+      onDrain: () => {
+        this.#responses.onDrain()
+        this.#pump()
+      },
+    })
+  }
+
+  /** Monotonic; undefined while a request is in flight or the client is throttled. */
+  get idleSinceMs(): number | undefined {
+    return this.#responses.isEmpty && !this.#isMuted ? this.#lastActiveMs : undefined
+  }
+
+  /** Monotonic: when the last bytes of an incomplete large frame arrived; undefined if there is none. */
+  get arrivingSinceMs(): number | undefined {
+    return this.#requests.isReceivingLargeFrame ? this.#lastActiveMs : undefined
+  }
+
+  /** Until this is called, requests are queued. */
+  serve(): void {
+    if (this.#intake === 'stopped') this.#intake = 'serving'
+    this.#pump()
+  }
+
+  /** Sends what was written, then closes. In-flight requests get no response. */
+  close(): void {
+    if (!this.#isOpen) return
+    if (this.#releaseBacklog !== undefined) return this.#end()
+    this.#state = 'closing'
+    this.#options.connection.close()
+  }
+
+  /** Starts no more requests, and closes once the in-flight ones have completed. */
+  finish(): void {
+    this.#intake = 'finishing'
+    if (this.#responses.isEmpty) this.close()
+  }
+
+  get #isOpen(): boolean {
+    return this.#state === 'open'
+  }
+
+  /** A backlog is charged to the quotas, but does not wait for them: the client's next connection does. */
+  get #isMuted(): boolean {
+    return this.#mute?.isOn === true && this.#releaseBacklog === undefined
+  }
+
+  get #hasCapacity(): boolean {
+    // A throttled client must not keep its reservation from the others.
+    if (this.#isMuted && !this.#requests.hasReservation) return false
+    return this.#isOpen && this.#intake === 'serving' && this.#responses.hasCapacity
+  }
+
+  #stopServing(): void {
+    if (this.#intake === 'serving') this.#intake = 'stopped'
+  }
+
+  #receive(chunk: Uint8Array): void {
+    if (!this.#isOpen) return
+    this.#lastActiveMs = this.#options.clock.monotonicMs()
+    try {
+      this.#requests.push(chunk, this.#lastActiveMs)
+    } catch (error) {
+      this.#rejectClient(error)
+    }
+  }
+
+  /** Starts the requests that may start, then pauses or resumes the socket. */
+  readonly #pump = (): void => {
+    // A request that completes at once calls this again; the loop below continues instead.
+    if (this.#isPumping) return
+    this.#isPumping = true
+    const requests = this.#requests
+    for (let frame = requests.next; frame !== undefined; frame = requests.next) {
+      if (this.#unaccepted !== undefined || !this.#hasCapacity) break
+      const budget = requests.dequeue(frame)
+      if (budget === undefined) break
+      this.#start(frame, budget)
+    }
+    this.#isPumping = false
+    if (!this.#isOpen) return
+    if (requests.next !== undefined) this.#pause()
+    else if (this.#releaseBacklog !== undefined) this.#end()
+    else if (this.#hasCapacity && requests.reserveArriving()) this.#backpressure.resume()
+    else this.#pause()
+  }
+
+  #pause(): void {
+    this.#requests.awaitBudget(this.#pump)
+    const isQueueing =
+      this.#intake !== 'serving' ||
+      this.#isMuted ||
+      this.#unaccepted !== undefined ||
+      this.#responses.isAtRequestLimit
+    this.#backpressure.pause(isQueueing ? 'queueing' : 'memory')
+  }
+
+  #start(frame: Uint8Array, budget: RequestBudget): void {
+    const request = this.#responses.add(frame, budget)
+    const respond = (answer: Answer): void => this.#complete(request, answer)
+    let started: Started
+    try {
+      started = this.session.dispatch(frame, this.#requests.arrivedMs, respond)
+    } catch (error) {
+      return this.#rejectClient(error)
+    }
+    request.counted = started.counted
+    if (started.answer !== undefined) respond(started.answer)
+    else if (!started.accepted) this.#unaccepted = request
+  }
+
+  #complete(request: InFlight, answer: Answer): void {
+    if (this.#state === 'closed' || request.answer !== undefined) return
+    if (request === this.#unaccepted) this.#unaccepted = undefined
+    // Earlier requests may still be in flight, but later ones must not start.
+    if (answer.kind === 'close') this.#stopServing()
+    if (answer.throttleMs > 0) this.#mute?.extend(answer.throttleMs)
+    this.#responses.complete(request, answer)
+    if (!this.#isOpen) return
+    const nowMs = this.#options.clock.monotonicMs()
+    this.#lastActiveMs = nowMs
+    if (answer.redirects === true && this.#misrouted.onRedirect(nowMs) === 'disconnect') {
+      this.#intake = 'finishing'
+    }
+    if (this.#responses.flush(nowMs) === 'close') return this.close()
+    if (this.#intake === 'finishing' && this.#responses.isEmpty) return this.close()
+    this.#pump()
+  }
+
+  /** For a request that is malformed or not supported. */
+  #rejectClient(error: unknown): void {
+    if (this.#state === 'closed') return
+    if (!(error instanceof ProtocolError)) throw error
+    this.#options.quietLog.warn('a connection was closed because of an invalid request', {
+      client: this.remoteHost,
+      listener: this.#options.listener,
+      reason: error.message,
+    })
+    this.#options.connection.destroy()
+    this.#end()
+  }
+
+  #onSocketClosed(unread: Uint8Array | undefined): void {
+    if (unread !== undefined) this.#receive(unread)
+    if (!this.#isOpen || this.#intake === 'finishing') return this.#end()
+    const backlog = this.#requests.queued.filter(isUnacknowledgedProduce)
+    if (backlog.length === 0) return this.#end()
+    this.#releaseBacklog = this.#options.backlog.hold(backlog)
+    if (this.#releaseBacklog === undefined) {
+      const fields = { client: this.remoteHost, listener: this.#options.listener }
+      this.#options.quietLog.warn(BACKLOG_FULL, { ...fields, requests: backlog.length })
+      return this.#end()
+    }
+    this.#responses.onSocketClosed()
+    this.#requests.retain(backlog)
+    // A long poll must not hold the backlog up. A Produce request keeps its place, so that records stay in order.
+    const abandoned = this.#responses.requests.filter(({ isProduce }) => !isProduce)
+    for (const request of abandoned) this.#complete(request, NO_ANSWER)
+    this.#pump()
+  }
+
+  #end(): void {
+    if (this.#state === 'closed') return
+    this.#state = 'closed'
+    this.#releaseBacklog?.()
+    this.#backpressure.reportThrottledTime()
+    this.#mute?.cancel()
+    for (const budget of Object.values(this.#options.budgets)) budget.forget(this.#pump)
+    this.#requests.retain([])
+    this.#responses.clear()
+    this.session.close()
+    this.#options.onClosed(this)
+  }
+}

@@ -1,0 +1,88 @@
+// The client of a connection as request handlers see it: its principal, its SASL authentication and its quotas.
+
+import { Bag } from '../../base/bag.ts'
+import type { Principal } from '../../security/principal.ts'
+import type { Answer, RequestOrigin, RequestTaker, Started } from '../dispatcher.ts'
+import type { Login } from '../login/login.ts'
+import type { ClientConnectionOptions } from './connection-options.ts'
+
+export interface SessionHooks extends Pick<RequestOrigin, 'onAccepted' | 'isMisrouted'> {
+  readonly onAuthenticationFailed: () => void
+}
+
+export class ClientSession {
+  readonly #options: ClientConnectionOptions
+  readonly #login: Login | undefined
+  readonly #origin: { -readonly [K in keyof RequestOrigin]: RequestOrigin[K] }
+  readonly #closeListeners = new Bag<() => void>()
+  #dispatcher: RequestTaker
+
+  constructor(options: ClientConnectionOptions, hooks: SessionHooks) {
+    const { listener, principal } = options
+    const clientHost = options.connection.remote.host
+    const sasl = options.beginLogin?.({
+      listener,
+      clientHost,
+      onDone: (authenticated) => this.#onAuthenticated(authenticated),
+      onRefused: hooks.onAuthenticationFailed,
+    })
+    const connectedAtMs = options.clock.monotonicMs()
+    this.#options = options
+    this.#login = sasl?.login
+    this.#dispatcher = sasl?.gate ?? options.dispatcher
+    this.#origin = {
+      principal,
+      listener,
+      clientHost,
+      connectedAtMs,
+      arrivedMs: connectedAtMs,
+      login: sasl?.login,
+      limits: sasl === undefined ? options.quotas?.of(principal) : undefined,
+      onAccepted: hooks.onAccepted,
+      isMisrouted: hooks.isMisrouted,
+      onConnectionClosed: (callback) => {
+        const placed = this.#closeListeners.add(callback)
+        return () => this.#closeListeners.remove(placed)
+      },
+    }
+  }
+
+  /** The SASL gate, unless the client never has to authenticate again. */
+  get dispatcher(): Pick<RequestTaker, 'admit' | 'examine'> {
+    return this.#dispatcher
+  }
+
+  /** Also true on a listener without SASL. */
+  get isAuthenticated(): boolean {
+    return this.#login === undefined || this.#login.isDone
+  }
+
+  /** By the monotonic clock; undefined once it is authenticated. */
+  get unauthenticatedSinceMs(): number | undefined {
+    return this.isAuthenticated ? undefined : this.#origin.connectedAtMs
+  }
+
+  /** The principal, if its credentials are no longer valid. */
+  get revoked(): Principal | undefined {
+    return this.#login?.revoked
+  }
+
+  /** As `Dispatcher.start`. */
+  dispatch(frame: Uint8Array, arrivedMs: number, respond: (answer: Answer) => void): Started {
+    this.#origin.arrivedMs = arrivedMs
+    return this.#dispatcher.start(frame, this.#origin, respond)
+  }
+
+  /** Tells the in-flight requests that nobody will read their responses. */
+  close(): void {
+    this.#closeListeners.forEach((callback) => callback())
+  }
+
+  #onAuthenticated(principal: Principal): void {
+    const expires = this.#login?.endsSometime === true
+    if (!expires) this.#dispatcher = this.#options.dispatcher
+    this.#origin.principal = principal
+    this.#origin.login = expires ? this.#login : undefined
+    this.#origin.limits = this.#options.quotas?.of(principal)
+  }
+}

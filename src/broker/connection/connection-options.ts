@@ -1,0 +1,45 @@
+// What a client's connection is given, and its limits.
+
+import type { Clock, Timers } from '../../env/env.ts'
+import type { Connection } from '../../env/network.ts'
+import type { QuietLog } from '../../env/quiet-log.ts'
+import type { Principal } from '../../security/principal.ts'
+import type { ClientConnection } from './client-connection.ts'
+import type { ClosedBacklog } from './closed-backlog.ts'
+import type { Dispatcher } from '../dispatcher.ts'
+import type { BeginLogin } from '../login/logins.ts'
+import type { ClientQuotas } from '../quotas/client-quotas.ts'
+import type { RequestBudgets } from './request-budget.ts'
+
+export interface ConnectionLimits {
+  /** socket.request.max.bytes */
+  readonly requestBytesMax: number
+  /** In-flight requests, per connection. */
+  readonly inFlightRequestsMax: number
+  /** Bytes of in-flight requests, per connection. */
+  readonly inFlightBytesMax: number
+  /** Bytes of responses that wait for an earlier one, per connection. */
+  readonly heldBytesMax: number
+}
+
+export interface ClientConnectionOptions {
+  readonly connection: Connection
+  readonly listener: string
+  /** With `beginLogin`, only until the client has authenticated. */
+  readonly principal: Principal
+  /** Absent: the listener has no SASL. */
+  readonly beginLogin?: BeginLogin | undefined
+  readonly dispatcher: Dispatcher
+  readonly limits: ConnectionLimits
+  readonly budgets: RequestBudgets
+  readonly backlog: ClosedBacklog
+  /** Absent: no quotas apply. */
+  readonly quotas?: ClientQuotas | undefined
+  readonly clock: Clock
+  readonly timers: Timers
+  readonly quietLog: QuietLog
+  /** Reports how long a memory limit kept the socket paused. */
+  readonly onThrottled: (ms: number) => void
+  readonly onAuthenticationFailed: () => void
+  readonly onClosed: (connection: ClientConnection) => void
+}

@@ -1,0 +1,30 @@
+// Detects a client that keeps sending requests for another node. That node's host name may have resolved to this node when the client
+// connected. Fresh metadata then changes nothing for the client, and only a new connection helps.
+
+import { ErrorCode } from '../../protocol/error-codes.ts'
+
+/** By then, a client that refreshes its metadata after a redirect has done so. */
+const PERSISTENT_MS = 2_500
+const DISCONNECT_MS = 5_000
+/** A client that is not redirected for this long has found the right node. */
+const RECOVERED_MS = 2_000
+
+export const isRedirect = (code: number): boolean =>
+  code === ErrorCode.NOT_LEADER_OR_FOLLOWER || code === ErrorCode.NOT_COORDINATOR
+
+/** All times are monotonic. */
+export class MisroutedClient {
+  #sinceMs = -Infinity
+  #lastMs = -Infinity
+
+  /** True if it has been redirected for so long that metadata alone will not move it. */
+  isPersistent(nowMs: number): boolean {
+    return nowMs - this.#lastMs <= RECOVERED_MS && nowMs - this.#sinceMs >= PERSISTENT_MS
+  }
+
+  onRedirect(nowMs: number): 'keep' | 'disconnect' {
+    if (nowMs - this.#lastMs > RECOVERED_MS) this.#sinceMs = nowMs
+    this.#lastMs = nowMs
+    return nowMs - this.#sinceMs >= DISCONNECT_MS ? 'disconnect' : 'keep'
+  }
+}

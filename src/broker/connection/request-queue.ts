@@ -1,0 +1,150 @@
+// A connection's requests from their first byte until they start, and their share of the node's memory budgets. A large frame is
+// charged in full while it arrives; a small one is charged when it starts.
+
+import { PRODUCE_KEY } from '../../protocol/api-keys.ts'
+import { FrameSplitter } from '../../protocol/frames.ts'
+import { REQUEST_HEAD_BYTES } from '../../protocol/headers.ts'
+import type { ClientSession } from './client-session.ts'
+import type { RequestBudget, RequestBudgets } from './request-budget.ts'
+
+/** A frame is large once this much of it has arrived. Until then the frame splitter allocates only for what has arrived. */
+const LARGE_BYTES_MIN = 32 * 1024
+
+interface Reservation {
+  readonly budget: RequestBudget
+  readonly bytes: number
+  /** Undefined while it is arriving. */
+  frame: Uint8Array | undefined
+}
+
+export class RequestQueue {
+  readonly #budgets: RequestBudgets
+  readonly #session: ClientSession
+  readonly #splitter: FrameSplitter
+  /** Complete frames; those before `#head` have started. */
+  #frames: (Uint8Array | undefined)[] = []
+  #head = 0
+  #arrivedMs = 0
+  #reservation: Reservation | undefined
+  /** True once this client has sent a valid large request. Later ones are not examined before they are complete. */
+  #isTrusted = false
+
+  constructor(budgets: RequestBudgets, session: ClientSession, frameBytesMax: number) {
+    this.#budgets = budgets
+    this.#session = session
+    this.#splitter = new FrameSplitter({ frameBytesMax })
+  }
+
+  /** The frame that starts next. */
+  get next(): Uint8Array | undefined {
+    return this.#head < this.#frames.length ? this.#frames[this.#head] : undefined
+  }
+
+  get queued(): Uint8Array[] {
+    return this.#frames.filter((frame) => frame !== undefined)
+  }
+
+  /** When the oldest queued frame was complete, by the monotonic clock. */
+  get arrivedMs(): number {
+    return this.#arrivedMs
+  }
+
+  get hasReservation(): boolean {
+    return this.#reservation !== undefined
+  }
+
+  get isReceivingLargeFrame(): boolean {
+    return this.#reservation !== undefined && this.#reservation.frame === undefined
+  }
+
+  /** A buffer for the socket to read into. It cannot be freed at once, so a client that may be sending garbage gets none. */
+  lendBuffer(bytesMin: number): Uint8Array | undefined {
+    return this.#isTrusted ? this.#splitter.lendRoom(bytesMin) : undefined
+  }
+
+  /** Throws ProtocolError as soon as a frame is known to be invalid. */
+  push(chunk: Uint8Array, nowMs: number): void {
+    const frames = this.#splitter.push(chunk)
+    this.#examineArriving()
+    if (this.#reservation !== undefined) this.#reservation.frame ??= frames[0]
+    const isEmpty = this.next === undefined
+    if (isEmpty) this.#arrivedMs = nowMs
+    this.#frames = isEmpty ? frames : this.queued.concat(frames)
+    this.#head = 0
+  }
+
+  /** Removes the next frame and charges it to a budget, which the caller must refund. Undefined: no budget admits it now. */
+  dequeue(frame: Uint8Array): RequestBudget | undefined {
+    const budget = this.#charge(frame)
+    if (budget !== undefined) this.#frames[this.#head++] = undefined
+    return budget
+  }
+
+  /** False: a large frame is arriving, and the budget does not admit it now. */
+  reserveArriving(): boolean {
+    const { bufferedBytes, announcedBytes: bytes } = this.#splitter
+    if (this.#reservation !== undefined || bufferedBytes < LARGE_BYTES_MIN) return true
+    const budget = this.#budget
+    if (!budget.admits(bytes)) return false
+    this.#reservation = { budget, bytes, frame: undefined }
+    budget.take(bytes)
+    return true
+  }
+
+  /** If a budget is what holds the queue up, calls `resume` once it may have space. */
+  awaitBudget(resume: () => void): void {
+    const { small } = this.#budgets
+    const { next } = this
+    if (!this.#budget.admits(this.#splitter.announcedBytes)) this.#budget.whenAvailable(resume)
+    if (small.exhausted && next !== undefined && isSmall(next)) small.whenAvailable(resume)
+  }
+
+  /** The socket has closed: drops the incomplete frame, and all queued ones but these. */
+  retain(frames: Uint8Array[]): void {
+    this.#frames = frames
+    this.#head = 0
+    this.#splitter.discard()
+    const reservation = this.#reservation
+    if (reservation === undefined || frames.some((frame) => frame === reservation.frame)) return
+    this.#reservation = undefined
+    reservation.budget.give(reservation.bytes)
+  }
+
+  get #budget(): RequestBudget {
+    return this.#session.isAuthenticated ? this.#budgets.main : this.#budgets.unauthenticated
+  }
+
+  #charge(frame: Uint8Array): RequestBudget | undefined {
+    const reservation = this.#reservation
+    if (reservation?.frame === frame) {
+      this.#reservation = undefined
+      // An invalid one closes the connection.
+      this.#isTrusted = true
+      return reservation.budget
+    }
+    const usual = this.#budget
+    const budget = usual.exhausted && isSmall(frame) ? this.#budgets.small : usual
+    if (budget.exhausted) return undefined
+    budget.take(frame.length)
+    return budget
+  }
+
+  #examineArriving(): void {
+    const head = this.#splitter.begun(REQUEST_HEAD_BYTES)
+    if (head === undefined) return
+    const { announcedBytes } = this.#splitter
+    const { dispatcher } = this.#session
+    dispatcher.admit(head, announcedBytes)
+    const isAboutToReserve = this.#reservation === undefined && head.length >= LARGE_BYTES_MIN
+    if (isAboutToReserve && !this.#isTrusted) dispatcher.examine(head, announcedBytes)
+  }
+}
+
+export function isProduce(frame: Uint8Array): boolean {
+  return (((frame[0] ?? 0) << 8) | (frame[1] ?? 0)) === PRODUCE_KEY
+}
+
+/** As heartbeats, fetches and offset commits are. */
+function isSmall(frame: Uint8Array): boolean {
+  return frame.length < LARGE_BYTES_MIN && !isProduce(frame)
+}

@@ -1,0 +1,112 @@
+// A connection's in-flight requests. They complete in any order, and their responses are written in the order of the requests.
+
+import type { Connection } from '../../env/network.ts'
+import type { Answer } from '../dispatcher.ts'
+import type { CountedRequest } from '../request-metrics.ts'
+import type { ConnectionLimits } from './connection-options.ts'
+import type { RequestBudget } from './request-budget.ts'
+import { isProduce } from './request-queue.ts'
+
+export interface InFlight {
+  readonly requestBytes: number
+  readonly isProduce: boolean
+  /** Holds `requestBytes` until the request completes. */
+  readonly budget: RequestBudget
+  /** Undefined until the request completes. */
+  answer: Answer | undefined
+  counted: CountedRequest | undefined
+}
+
+export class ResponseQueue {
+  readonly #limits: ConnectionLimits
+  /** Undefined once the socket has closed. */
+  #socket: Pick<Connection, 'write'> | undefined
+  readonly #requests: InFlight[] = []
+  #requestBytes = 0
+  /** Of responses that wait for an earlier one. */
+  #heldBytes = 0
+  #needsDrain = false
+
+  constructor(socket: Pick<Connection, 'write'>, limits: ConnectionLimits) {
+    this.#socket = socket
+    this.#limits = limits
+  }
+
+  get requests(): readonly InFlight[] {
+    return this.#requests
+  }
+
+  get isEmpty(): boolean {
+    return this.#requests.length === 0
+  }
+
+  get isAtRequestLimit(): boolean {
+    return this.#requests.length >= this.#limits.inFlightRequestsMax
+  }
+
+  /** Whether another request may start. */
+  get hasCapacity(): boolean {
+    return (
+      !this.#needsDrain &&
+      !this.isAtRequestLimit &&
+      this.#requestBytes < this.#limits.inFlightBytesMax &&
+      this.#heldBytes < this.#limits.heldBytesMax
+    )
+  }
+
+  /** `budget` has been charged with the frame. */
+  add(frame: Uint8Array, budget: RequestBudget): InFlight {
+    const request: InFlight = {
+      requestBytes: frame.length,
+      isProduce: isProduce(frame),
+      budget,
+      answer: undefined,
+      counted: undefined,
+    }
+    this.#requests.push(request)
+    this.#requestBytes += frame.length
+    return request
+  }
+
+  /** The refund may start requests of any connection, this one included. */
+  complete(request: InFlight, answer: Answer): void {
+    request.answer = answer
+    request.counted?.answered()
+    this.#requestBytes -= request.requestBytes
+    this.#heldBytes += answer.bytes
+    request.budget.give(request.requestBytes)
+  }
+
+  /** Writes the responses that no earlier request holds up. `close`: the next one closes the connection instead. */
+  flush(nowMs: number): 'open' | 'close' {
+    while (!this.isEmpty) {
+      const { answer, counted } = this.#requests[0]!
+      if (answer === undefined) break
+      if (answer.kind === 'close') return 'close'
+      this.#requests.shift()
+      this.#heldBytes -= answer.bytes
+      if (answer.bytes > 0 && this.#socket?.write(answer.chunks, answer.onSent) === false) {
+        this.#needsDrain = true
+      }
+      counted?.written(nowMs, answer.bytes)
+    }
+    return 'open'
+  }
+
+  onDrain(): void {
+    this.#needsDrain = false
+  }
+
+  /** Responses are discarded from now on. */
+  onSocketClosed(): void {
+    this.#socket = undefined
+    this.#needsDrain = false
+  }
+
+  /** Refunds the requests that have not completed. */
+  clear(): void {
+    for (const { answer, budget, requestBytes } of this.#requests.splice(0)) {
+      if (answer === undefined) budget.give(requestBytes)
+    }
+  }
+}
