@@ -30,6 +30,7 @@ test('a key and its chain, whoever packed them', () => {
     assert.deepEqual(identityOf(store(name), ''), fromPem, name)
   }
   assert.deepEqual(identityOf(store('keytool-key.p12', PASSWORD, 'JKS'), ''), fromPem)
+  assert.deepEqual(identityOf(store('key.jks', PASSWORD, 'jks'), 'key-password'), fromPem)
 })
 
 test('a certificate and its key in a file each', () => {
@@ -61,15 +62,21 @@ test('a certificate and its key in a file each', () => {
 })
 
 test('authorities without a key', () => {
-  for (const name of ['keytool-trust.p12', 'openssl-trust.p12']) {
+  for (const name of ['keytool-trust.p12', 'openssl-trust.p12', 'trust.jks']) {
     assert.deepEqual(subjects(authoritiesOf(store(name))), ['CN=Test authority'], name)
   }
   assert.equal(subjects(authoritiesOf(store('node.pem'))).length, 2)
+  assert.equal(subjects(authoritiesOf(store('trust.jks', ''))).length, 1)
 })
 
 test('what can not be used says what to do', () => {
   const refusals: readonly (readonly [() => unknown, RegExp])[] = [
-    [() => identityOf(store('trust.jks'), ''), /keytool -importkeystore .* -deststoretype PKCS12/],
+    [() => identityOf(store('key.jks'), ''), /set it as ssl\.key\.password/],
+    [() => authoritiesOf(store('trust.jks', 'other')), /password is wrong/],
+    [
+      () => authoritiesOf({ ...store('trust.jks'), bytes: bytesOf('trust.jks').subarray(0, 99) }),
+      /truncated/,
+    ],
     [() => authoritiesOf(store('openssl-rc2.p12')), /openssl pkcs12 -legacy/],
     [() => authoritiesOf(store('keytool-trust.p12', 'other')), /password is wrong/],
     [() => authoritiesOf(store('keytool-trust.p12', '')), /needs a password/],

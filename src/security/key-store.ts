@@ -6,13 +6,14 @@ import { assert } from '../base/assert.ts'
 import { parsePointInTime } from '../base/point-in-time.ts'
 import { certificatesIn } from '../env/certificates.ts'
 import type { TlsIdentity } from '../env/tls.ts'
+import { readJks, WrongKeyPassword } from './jks.ts'
 import { type Pkcs12, readPkcs12, WrongPassword } from './pkcs12.ts'
 
 export interface KeyStore {
   readonly bytes: Uint8Array
   /** As its setting says; empty: the content tells. */
   readonly type: string
-  /** Of a PKCS#12 store. */
+  /** Of a PKCS#12 or JKS store. */
   readonly password: string
 }
 
@@ -21,7 +22,7 @@ export class KeyStoreError extends Error {
   override readonly name = 'KeyStoreError'
 }
 
-type StoreKind = 'PEM' | 'PKCS12'
+type StoreKind = 'PEM' | 'PKCS12' | 'JKS'
 
 /**
  * `keyPassword` opens a key that is encrypted by itself. `separateKey` is a file in PEM that counts where the store has no key, so that a
@@ -36,7 +37,7 @@ export function identityOf(
     const key = separateKey === undefined || holdsKey(store.bytes) ? store.bytes : separateKey
     return pemIdentity(store.bytes, key, keyPassword)
   }
-  const { certificates, keys } = unpacked(store)
+  const { certificates, keys } = unpacked(store, keyPassword || store.password)
   const [first] = keys
   if (first === undefined) {
     throw new KeyStoreError('it contains no private key, so it can only be used as a truststore')
@@ -100,25 +101,32 @@ const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', '
 
 function kindOf({ bytes, type }: KeyStore): StoreKind {
   const [first, second] = bytes
-  const isJks = (first === 0xfe && second === 0xed) || (first === 0xce && second === 0xce)
-  if (isJks) {
+  if (first === 0xce && second === 0xce) {
     throw new KeyStoreError(
-      'it is a Java keystore (JKS), which is not supported; convert it: keytool ' +
+      'it is a JCEKS keystore, which is not supported; convert it: keytool ' +
         '-importkeystore -srckeystore OLD -destkeystore NEW.p12 -deststoretype PKCS12',
     )
   }
   // A sequence begins with this byte, and no text does.
   const isDer = first === 0x30 && second !== undefined && second >= 0x80
-  const found: StoreKind = isDer ? 'PKCS12' : 'PEM'
-  // Java, too, opens PKCS#12 where JKS is said.
-  if (type === '' || type === found || (type === 'JKS' && isDer)) return found
+  const found: StoreKind = isDer ? 'PKCS12' : first === 0xfe && second === 0xed ? 'JKS' : 'PEM'
+  // Java, too, opens both of its formats under either name.
+  const names = found === 'PEM' ? ['', 'PEM'] : ['', 'PKCS12', 'JKS']
+  if (names.includes(type.toUpperCase())) return found
   throw new KeyStoreError(`it is not ${type}; it looks like ${found}`)
 }
 
-function unpacked({ bytes, password }: KeyStore): Pkcs12 {
+function unpacked(store: KeyStore, keyPassword?: string): Pkcs12 {
+  const { bytes, password } = store
+  const isJks = kindOf(store) === 'JKS'
   try {
-    return readPkcs12(bytes, password)
+    return isJks ? readJks(bytes, password, keyPassword) : readPkcs12(bytes, password)
   } catch (error) {
+    if (error instanceof WrongKeyPassword) {
+      throw new KeyStoreError('its private key has another password; set it as ssl.key.password', {
+        cause: error,
+      })
+    }
     if (error instanceof WrongPassword) {
       const why = password === '' ? 'it needs a password' : 'the password is wrong'
       throw new KeyStoreError(`${why}; set the password of this keystore or truststore`, {
@@ -126,6 +134,7 @@ function unpacked({ bytes, password }: KeyStore): Pkcs12 {
       })
     }
     if (!(error instanceof SyntaxError)) throw error
+    if (isJks) throw new KeyStoreError(error.message, { cause: error })
     throw new KeyStoreError(
       `${error.message}; convert it: openssl pkcs12 -legacy -in OLD -out ` +
         'all.pem, then use the PEM file directly or export it to PKCS#12 again',

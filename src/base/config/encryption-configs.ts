@@ -17,7 +17,7 @@ export const encryptionConfigs = {
     default: '',
     importance: 'high',
     documentation:
-      'The keystore: a PEM or PKCS#12 file with the certificate chain and the private key of the node. The keystore is ' +
+      'The keystore: a PEM, PKCS#12 or JKS file with the certificate chain and the private key of the node. The keystore is ' +
       'reloaded when the file changes.',
   }),
   'chronik.ssl.key.location': stringConfig({
@@ -30,13 +30,12 @@ export const encryptionConfigs = {
     default: '',
     values: STORE_TYPES,
     documentation:
-      'The format of the keystore. If no format is set, it is detected from the content of the keystore. A JKS keystore ' +
-      'must be converted to PEM or PKCS#12 first.',
+      'The format of the keystore. If no format is set, it is detected from the content of the keystore.',
   }),
   'ssl.keystore.password': passwordConfig({
     importance: 'high',
     documentation:
-      'The password of a PKCS#12 keystore. For an encrypted key in PEM, use ssl.key.password.',
+      'The password of a PKCS#12 or JKS keystore. For an encrypted key in PEM, use ssl.key.password.',
   }),
   'ssl.key.password': passwordConfig({
     importance: 'high',
@@ -56,19 +55,18 @@ export const encryptionConfigs = {
     default: '',
     importance: 'high',
     documentation:
-      'The truststore: a PEM or PKCS#12 file with the root or intermediate CAs of client certificates. The truststore is ' +
+      'The truststore: a PEM, PKCS#12 or JKS file with the root or intermediate CAs of client certificates. The truststore is ' +
       'reloaded when the file changes.',
   }),
   'ssl.truststore.type': enumConfig({
     default: '',
     values: STORE_TYPES,
     documentation:
-      'The format of the truststore. If no format is set, it is detected from the content of the truststore. A JKS ' +
-      'truststore must be converted to PEM or PKCS#12 first.',
+      'The format of the truststore. If no format is set, it is detected from the content of the truststore.',
   }),
   'ssl.truststore.password': passwordConfig({
     importance: 'high',
-    documentation: 'The password of a PKCS#12 truststore.',
+    documentation: 'The password of a PKCS#12 or JKS truststore.',
   }),
   'ssl.truststore.certificates': passwordConfig({
     importance: 'high',

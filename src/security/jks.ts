@@ -1,0 +1,77 @@
+// Java keystores (JKS): a list of entries, followed by a SHA-1 digest of the password and the list.
+
+import { hash } from 'node:crypto'
+import { contentOf, DerTag, derValues, partsOf } from './der.ts'
+import { type Pkcs12, WrongPassword } from './pkcs12.ts'
+
+/** The store's password is right, and the one of its private key is not. */
+export class WrongKeyPassword extends Error {
+  override readonly name = 'WrongKeyPassword'
+}
+
+const VERSION = 2
+const PRIVATE_KEY_ENTRY = 1
+const CERTIFICATE_ENTRY = 2
+const DIGEST_BYTES = 20
+/** A constant of the format. */
+const DIGEST_SALT = Buffer.from('Mighty Aphrodite')
+
+const sha1 = (...parts: readonly Uint8Array[]): Buffer =>
+  hash('sha1', Buffer.concat(parts), 'buffer')
+const utf16 = (password: string): Buffer => Buffer.from(password, 'utf16le').swap16()
+
+/**
+ * As in Java, an empty password skips the integrity check. Keys are returned only with a `keyPassword`. Throws SyntaxError,
+ * WrongPassword, WrongKeyPassword.
+ */
+export function readJks(bytes: Uint8Array, password: string, keyPassword?: string): Pkcs12 {
+  const body = Buffer.from(bytes.subarray(0, -DIGEST_BYTES))
+  const { certificates, keys } = entriesOf(body)
+  const digest = sha1(utf16(password), DIGEST_SALT, body)
+  if (password !== '' && !digest.equals(bytes.subarray(-DIGEST_BYTES))) throw new WrongPassword()
+  return {
+    certificates,
+    keys: keyPassword === undefined ? [] : keys.map((key) => decrypted(key, keyPassword)),
+  }
+}
+
+function entriesOf(body: Buffer): Pkcs12 {
+  let at = 4
+  const take = (length: number): Buffer => {
+    if (at + length > body.length) throw new SyntaxError('it is truncated')
+    at += length
+    return body.subarray(at - length, at)
+  }
+  const int = (): number => take(4).readUInt32BE()
+  const skipText = (): void => void take(take(2).readUInt16BE())
+  if (int() !== VERSION) throw new SyntaxError('its JKS version is not supported')
+  const certificates: Uint8Array[] = []
+  const keys: Uint8Array[] = []
+  for (let entries = int(); entries > 0; entries--) {
+    const type = int()
+    if (type !== PRIVATE_KEY_ENTRY && type !== CERTIFICATE_ENTRY) {
+      throw new SyntaxError('it has an entry of an unknown type')
+    }
+    skipText() // alias
+    take(8) // creation time
+    if (type === PRIVATE_KEY_ENTRY) keys.push(take(int()))
+    for (let chain = type === PRIVATE_KEY_ENTRY ? int() : 1; chain > 0; chain--) {
+      skipText() // "X.509"
+      certificates.push(take(int()))
+    }
+  }
+  return { certificates, keys }
+}
+
+/** The key lies between a salt and a checksum, XORed with a chain of digests that begins at the salt. */
+function decrypted(encryptedKeyInfo: Uint8Array, password: string): Uint8Array {
+  const data = contentOf(partsOf(derValues(encryptedKeyInfo)[0])[1], DerTag.octets)
+  const secret = utf16(password)
+  let pad = data.subarray(0, DIGEST_BYTES)
+  const key = data.subarray(DIGEST_BYTES, -DIGEST_BYTES).map((byte, i) => {
+    if (i % DIGEST_BYTES === 0) pad = sha1(secret, pad)
+    return byte ^ pad[i % DIGEST_BYTES]!
+  })
+  if (!sha1(secret, key).equals(data.subarray(-DIGEST_BYTES))) throw new WrongKeyPassword()
+  return key
+}
