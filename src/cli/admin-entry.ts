@@ -4,7 +4,7 @@
 import { type Address, parseAddresses, positive } from '../base/given-values.ts'
 import { Failure, usage } from '../base/failure.ts'
 import { hostPort, isLoopback } from '../base/hosts.ts'
-import type { ClientLogin } from '../client/login.ts'
+import type { PasswordLogin } from '../client/login.ts'
 import type { HttpCall } from '../env/node/http-client.ts'
 import {
   COMMAND_CONFIG_ENVIRONMENT,
@@ -78,7 +78,9 @@ export async function entryOf(
     config,
   }: Pick<HttpAddresses, 'scheme'> & { readonly config: CommandConfig | undefined },
 ): Promise<Entry> {
-  const { tls: trust, login } = config?.connection ?? {}
+  const { tls: trust, login: sasl } = config?.connection ?? {}
+  // An OAuth token is meant for the Kafka listener.
+  const login = sasl?.mechanism === 'OAUTHBEARER' ? undefined : sasl
   const encrypts = scheme === undefined ? trust !== undefined : scheme === 'https'
   const tls = encrypts ? { tls: trust ?? {} } : {}
   const guard =
@@ -105,7 +107,7 @@ export async function entryOf(
   return { ...open, headers: { authorization: basic(login) }, check: guard('the password') }
 }
 
-const basic = ({ user, password }: ClientLogin): string =>
+const basic = ({ user, password }: PasswordLogin): string =>
   `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}`
 
 export const LOGIN_HINT =

@@ -42,7 +42,7 @@ function requestText({ fault, message }: RequestError, attempt: Attempt): string
       'sasl.username and sasl.password)'
     )
   }
-  if (fault !== 'not-sent') return message
+  if (fault !== 'not-sent' || message.includes('token endpoint')) return message
   if (/ECONNREFUSED/.test(message)) {
     return isConnected
       ? `connected through ${where}, but a node that this command needs is down or advertises a wrong address: ${message}`

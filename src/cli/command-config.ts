@@ -2,8 +2,7 @@
 // `security.protocol`, `ssl.truststore.location` and so on.
 
 import type { ConnectionOptions } from '../client/connection.ts'
-import type { ConnectTls } from '../env/tls.ts'
-import { KeyStoreError } from '../security/key-store.ts'
+import type { ClientLogin } from '../client/login.ts'
 import {
   asksForLogin,
   encrypts,
@@ -11,15 +10,11 @@ import {
   type SecurityProtocol,
   securityProtocolOf,
 } from '../security/security-protocol.ts'
-import {
-  authoritiesFrom,
-  identityFrom,
-  type SettingText,
-  storeFiles,
-  versionsFrom,
-} from '../security/store-settings.ts'
+import type { SettingText } from '../security/store-settings.ts'
+import { type FileReader, tlsFrom } from './client-tls.ts'
+import { wholeTextOf } from './text-encoding.ts'
 import { usage } from '../base/failure.ts'
-import { loginIn } from './login-config.ts'
+import { loginIn, OAUTH_PROPERTIES } from './login-config.ts'
 import { nearest } from '../base/nearest.ts'
 import { parseProperties } from './properties.ts'
 
@@ -33,12 +28,11 @@ export interface CommandConfig {
   readonly bootstrap: string | undefined
   /** `chronik.http`, which other clients pass over: where the nodes answer HTTP. */
   readonly http: string | undefined
+  /** Any property by its name. */
+  readonly text: SettingText
 }
 
 export const HTTP_PROPERTY = 'chronik.http'
-
-/** Fails with DiskError, or with a usage failure where there is no such file. */
-export type FileReader = (path: string) => Promise<Uint8Array>
 
 /** Names of librdkafka, and what they are to Java. */
 const OTHER_NAMES: Readonly<Record<string, string>> = {
@@ -59,6 +53,9 @@ const OF_JAVA: readonly string[] = [
   'ssl.trustmanager.algorithm',
 ]
 
+/** When Java renews a token, and how long it waits for one. */
+const LOGIN_TIMING = /^sasl\.login\.(refresh|retry|connect|read)\./
+
 /** Beside those of key stores and trust stores, which `storeFiles` and the others read. */
 const KNOWN: readonly string[] = [
   'security.protocol',
@@ -66,6 +63,7 @@ const KNOWN: readonly string[] = [
   'sasl.mechanism',
   'sasl.password',
   'sasl.username',
+  ...Object.values(OAUTH_PROPERTIES).flat(),
   'ssl.endpoint.identification.algorithm',
   'ssl.enabled.protocols',
   'ssl.certificate.location',
@@ -97,12 +95,13 @@ export async function readCommandConfig(path: string, read: FileReader): Promise
   return {
     connection: {
       ...(tls === undefined ? {} : { tls: { ...tls, ...(anyName ? { anyName } : {}) } }),
-      ...(asksForLogin(protocol) ? { login: loginIn(path, text) } : {}),
+      ...(asksForLogin(protocol) ? { login: await saslLogin(path, text, read) } : {}),
     },
     protocol,
     authorities: texts.get('ssl.truststore.location'),
     bootstrap: texts.get('bootstrap.servers'),
     http: texts.get(HTTP_PROPERTY),
+    text,
   }
 }
 
@@ -110,7 +109,8 @@ export async function readCommandConfig(path: string, read: FileReader): Promise
 const AS_IT_IS = /^\s*sasl\.(?:username|password)\s*=(.*)$/
 
 function propertiesIn(path: string, bytes: Uint8Array) {
-  const whole = new TextDecoder().decode(bytes)
+  // Java saves properties files as Latin-1.
+  const whole = wholeTextOf(bytes) ?? Buffer.from(bytes).toString('latin1')
   const lines = whole.split(/\r\n|\r|\n/)
   try {
     return parseProperties(whole).map(({ name, text, line }) => ({
@@ -126,11 +126,11 @@ function propertiesIn(path: string, bytes: Uint8Array) {
 /** Other settings tune clients that this one is not. One for security must not be left out unawares. */
 function checkName(path: string, name: string): void {
   if (KNOWN.includes(name) || !/^(ssl|sasl|security|enable\.ssl)\./.test(name)) return
-  if (OF_JAVA.includes(name)) return
+  if (OF_JAVA.includes(name) || LOGIN_TIMING.test(name)) return
   const near = nearest(name, KNOWN)
   const hint = near === undefined ? 'this client does not support it' : `did you mean ${near}?`
   // Without its separator, a line has its value in its name.
-  const shown = KNOWN.find((one) => one.endsWith('password') && name.startsWith(one)) ?? name
+  const shown = KNOWN.find((one) => /(password|secret)$/.test(one) && name.startsWith(one)) ?? name
   throw usage(`${path}: ${shown}${shown === name ? '' : '…'}: ${hint}`)
 }
 
@@ -144,43 +144,16 @@ function protocolIn(path: string, text: string): SecurityProtocol {
   return protocol
 }
 
-async function tlsFrom(path: string, given: SettingText, read: FileReader): Promise<ConnectTls> {
-  const text = await withSeparateFiles(given, read)
-  const files = new Map<string, Uint8Array>()
-  for (const file of storeFiles(text)) files.set(file, await read(file))
-  try {
-    const identity = identityFrom(text, files)
-    const authorities = authoritiesFrom(text, files)
-    const versions = versionsFrom(text)
-    return {
-      ...(identity === undefined ? {} : { identity }),
-      ...(authorities === undefined ? {} : { authorities }),
-      ...(versions === undefined ? {} : { versions }),
-    }
-  } catch (error) {
-    if (!(error instanceof KeyStoreError)) throw error
-    throw usage(`${path}: ${error.message}`)
-  }
-}
-
-/** librdkafka has the certificate and its key in a file each. */
-async function withSeparateFiles(given: SettingText, read: FileReader): Promise<SettingText> {
-  const certificate = given('ssl.certificate.location')
-  const key = given('ssl.key.location')
-  if (certificate === '' && key === '') return given
-  const contentOf = async (path: string): Promise<string> =>
-    path === '' ? '' : new TextDecoder().decode(await read(path))
-  const found: Readonly<Record<string, string>> = {
-    'ssl.keystore.certificate.chain': await contentOf(certificate),
-    'ssl.keystore.key': await contentOf(key),
-  }
-  return (name) => found[name] ?? given(name)
+async function saslLogin(path: string, text: SettingText, read: FileReader): Promise<ClientLogin> {
+  if (text('sasl.mechanism').toUpperCase() !== 'OAUTHBEARER') return loginIn(path, text)
+  const { bearerLoginIn } = await import('./oauth-config.ts')
+  return bearerLoginIn(path, text, read)
 }
 
 /** Java's clients leave the check out where the setting is empty, librdkafka's where it is `none`. */
 function checksNames(path: string, algorithm = 'https'): boolean {
   if (algorithm === '' || algorithm === 'none') return false
-  if (algorithm === 'https') return true
+  if (algorithm.toLowerCase() === 'https') return true
   throw usage(
     `${path}: ssl.endpoint.identification.algorithm must be https or none, not ${algorithm}`,
   )

@@ -1,5 +1,6 @@
 // Configuration of topics, nodes and groups: read and change.
 
+import { ErrorCode } from '../protocol/error-codes.ts'
 import { describeConfigs } from '../protocol/messages/describe-configs.ts'
 import { incrementalAlterConfigs } from '../protocol/messages/incremental-alter-configs.ts'
 import { throwIfError } from './client-error.ts'
@@ -45,29 +46,55 @@ const SOURCES: readonly ConfigOrigin[] = [
 const TYPES = { topic: 2, broker: 4, group: 32 } as const
 const SET = 0
 const DELETE = 1
+const TOPICS_AT_ONCE = 200
 
 /** Sorted by name. Throws KafkaError, RequestError. */
-export function describeConfig(cluster: Cluster, resource: ConfigResource): Promise<ConfigEntry[]> {
+export async function describeConfig(
+  cluster: Cluster,
+  { type, name }: ConfigResource,
+): Promise<ConfigEntry[]> {
+  return (await describeSome(cluster, type, [name], [])).flatMap(([, entries]) => entries)
+}
+
+/** By topic; a topic that does not exist is left out. Throws KafkaError, RequestError. */
+export async function describeTopicConfigs(
+  cluster: Cluster,
+  topics: readonly string[],
+): Promise<Map<string, ConfigEntry[]>> {
+  const found: [string, ConfigEntry[]][] = []
+  for (let at = 0; at < topics.length; at += TOPICS_AT_ONCE) {
+    const some = topics.slice(at, at + TOPICS_AT_ONCE)
+    found.push(
+      ...(await describeSome(cluster, 'topic', some, [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION])),
+    )
+  }
+  return new Map(found)
+}
+
+function describeSome(
+  cluster: Cluster,
+  type: ConfigResource['type'],
+  names: readonly string[],
+  skippedErrors: readonly number[],
+): Promise<[string, ConfigEntry[]][]> {
   return atController(cluster, true, async (connection) => {
-    const answer = await connection.request(describeConfigs, () => ({
-      resources: [
-        {
-          resourceType: TYPES[resource.type],
-          resourceName: resource.name,
-          configurationKeys: null,
-        },
-      ],
+    const { results } = await connection.request(describeConfigs, () => ({
+      resources: names.map((resourceName) => ({
+        resourceType: TYPES[type],
+        resourceName,
+        configurationKeys: null,
+      })),
     }))
-    const entries: ConfigEntry[] = []
-    for (const { errorCode, errorMessage, configs } of answer.results) {
-      throwIfError(errorCode, `configuration of ${resource.type} ${resource.name}`, errorMessage)
-      for (const { name, value, readOnly, configSource } of configs) {
-        const source = SOURCES[configSource] ?? 'unknown'
-        const isDefault = source !== resource.type && source !== 'node'
-        entries.push({ name, value, readOnly, isDefault, source })
-      }
-    }
-    return entries.toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    return results
+      .filter(({ errorCode }) => !skippedErrors.includes(errorCode))
+      .map(({ resourceName, errorCode, errorMessage, configs }) => {
+        throwIfError(errorCode, `configuration of ${type} ${resourceName}`, errorMessage)
+        const entries = configs.map(({ name, value, readOnly, configSource }) => {
+          const source = SOURCES[configSource] ?? 'unknown'
+          return { name, value, readOnly, isDefault: source !== type && source !== 'node', source }
+        })
+        return [resourceName, entries.toSorted((a, b) => (a.name < b.name ? -1 : 1))]
+      })
   })
 }
 

@@ -6,7 +6,7 @@ import { offsetFetch } from '../protocol/messages/offset-fetch.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { unlessSlow } from './client-env.ts'
 import { AclOperation } from '../security/rights.ts'
-import { ClientError, KafkaError, RequestError, throwIfError } from './client-error.ts'
+import { ClientError, KafkaError, throwIfError } from './client-error.ts'
 import type { Cluster, NodeInfo } from './cluster.ts'
 import type { BrokerConnection } from './connection.ts'
 import { type GroupsOfNode, groupsOfNode, isComplete, type ListedGroup } from './group-list.ts'
@@ -36,17 +36,26 @@ const GROUPS_AT_ONCE = 100
 /** A node that says nothing for so long is down or cut off, and others coordinate its groups soon. */
 const NODE_MS_MAX = 5_000
 
-/** By the names of the groups. Throws KafkaError, RequestError: transient while groups move between nodes. */
-export async function allCommitted(cluster: Cluster): Promise<CommittedOfGroup[]> {
+/**
+ * By the names of the groups. Throws KafkaError, RequestError: transient while groups move between nodes, and with `requireStable` while
+ * an open transaction has offsets (KIP-447).
+ */
+export async function allCommitted(
+  cluster: Cluster,
+  { requireStable = false } = {},
+): Promise<CommittedOfGroup[]> {
   const { nodes } = await cluster.refresh([])
   let failure: unknown
   const asked = nodes.map((node) =>
-    unlessSlow(cluster.env.timers, committedAt(cluster, node), NODE_MS_MAX).catch(
+    unlessSlow(cluster.env.timers, committedAt(cluster, node, requireStable), NODE_MS_MAX).catch(
       (error: unknown) => void (failure = error),
     ),
   )
   const found = (await Promise.all(asked)).filter((one) => one !== undefined)
-  if (!isComplete(found.map(({ list }) => list)) || found.length === 0) {
+  const lists = found.map(({ list }) => list)
+  // A user who may not describe the offsets topic can't tell whether a silent node coordinates groups.
+  const isUnproven = found.length < nodes.length && lists.some(({ isHidden }) => isHidden)
+  if (!isComplete(lists) || isUnproven || found.length === 0) {
     const missing = 'some groups have no coordinator'
     throw failure ?? new KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE, missing)
   }
@@ -57,6 +66,7 @@ export async function allCommitted(cluster: Cluster): Promise<CommittedOfGroup[]
 async function committedAt(
   cluster: Cluster,
   node: NodeInfo,
+  requireStable: boolean,
 ): Promise<{ readonly list: GroupsOfNode; readonly committed: readonly CommittedOfGroup[] }> {
   const connection = await cluster.connectionTo(node)
   await checkSeesAll(connection)
@@ -67,7 +77,7 @@ async function committedAt(
     const shared = some.filter(isShareGroup).map(({ groupId }) => groupId)
     const others = some.filter((group) => !isShareGroup(group)).map(({ groupId }) => groupId)
     if (shared.length > 0) committed.push(...(await startOffsetsOf(connection, shared)))
-    if (others.length > 0) committed.push(...(await committedBy(connection, others)))
+    if (others.length > 0) committed.push(...(await committedBy(connection, others, requireStable)))
   }
   return { list, committed }
 }
@@ -87,23 +97,45 @@ async function checkSeesAll(connection: BrokerConnection): Promise<void> {
   )
 }
 
+/** Brokers before Kafka 3.0 take one group per request; those requests are pipelined. */
+async function fetchOffsets(
+  connection: BrokerConnection,
+  groupIds: readonly string[],
+  requireStable: boolean,
+) {
+  const wanted = groupIds.map((groupId) => ({ groupId, topics: null }))
+  if ((connection.versionOf(offsetFetch) ?? 0) < SEVERAL_SINCE) {
+    return Promise.all(
+      wanted.map(async (group) => {
+        const { topics, errorCode } = await connection.request(offsetFetch, () => ({
+          ...group,
+          requireStable,
+        }))
+        return { groupId: group.groupId, topics, errorCode }
+      }),
+    )
+  }
+  const options = { versionMax: VERSION_MAX }
+  return [
+    ...(await connection.request(offsetFetch, () => ({ groups: wanted, requireStable }), options))
+      .groups,
+  ]
+}
+
 async function committedBy(
   connection: BrokerConnection,
   groupIds: readonly string[],
+  requireStable: boolean,
 ): Promise<CommittedOfGroup[]> {
-  if ((connection.versionOf(offsetFetch) ?? 0) < SEVERAL_SINCE) {
-    throw new RequestError(
-      'unsupported',
-      'the node is too old: it cannot return the offsets of several groups in one request',
-    )
-  }
-  const { groups } = await connection.request(
-    offsetFetch,
-    () => ({ groups: groupIds.map((groupId) => ({ groupId, topics: null })) }),
-    { versionMax: VERSION_MAX },
-  )
+  const groups = await fetchOffsets(connection, groupIds, requireStable)
   return groups.filter(stillExists).map(({ groupId: group, topics, errorCode }) => {
     throwIfError(errorCode, `offsets of group ${group}`)
+    for (const { name, partitions } of topics) {
+      for (const one of partitions) {
+        if (requireStable && stillExists(one))
+          throwIfError(one.errorCode, `offset of group ${group} in ${name}-${one.partitionIndex}`)
+      }
+    }
     return {
       group,
       isShareGroup: false,

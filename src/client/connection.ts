@@ -55,6 +55,7 @@ interface Pending {
   readonly chunks: readonly Uint8Array[]
   /** False for what the broker does not answer (Produce with acks=0). */
   readonly answered: boolean
+  readonly isSasl: boolean
   settle(answer: Uint8Array | RequestError): void
   timer: Timer | undefined
 }
@@ -62,6 +63,8 @@ interface Pending {
 const CLIENT_SOFTWARE = { clientSoftwareName: 'chronik', clientSoftwareVersion: VERSION }
 /** Asked first; a broker that does not know it answers in version 0 which ones it knows. */
 const API_VERSIONS_VERSION = 3
+/** The part of a SASL session after which the next request re-authenticates first. */
+const SESSION_SHARE = 0.8
 
 export class BrokerConnection {
   readonly address: NetAddress
@@ -80,6 +83,10 @@ export class BrokerConnection {
   #throttled: Timer | undefined
   /** On the monotonic clock: since when an answer is owed and nothing came. */
   #owedSinceMs: number | undefined
+  /** On the monotonic clock. */
+  #reauthenticateAtMs = Infinity
+  /** Only SASL requests are sent meanwhile. */
+  #isAuthenticating = false
   #closed: RequestError | undefined
   #onClosed: (() => void) | undefined
 
@@ -125,7 +132,7 @@ export class BrokerConnection {
     const opened = new BrokerConnection(env, address, options, connection)
     try {
       await opened.#negotiate()
-      if (options.login !== undefined) await logIn(opened, options.login, env.random)
+      await opened.#authenticate()
     } catch (error) {
       opened.close()
       if (error instanceof ClientError) {
@@ -227,6 +234,26 @@ export class BrokerConnection {
     )
   }
 
+  async #authenticate(): Promise<void> {
+    const { login } = this.#options
+    if (login === undefined) return
+    this.#isAuthenticating = true
+    const startMs = this.#env.clock.monotonicMs()
+    const lifetimeMs = await logIn(this, login, this.#env.random)
+    this.#reauthenticateAtMs = lifetimeMs > 0 ? startMs + lifetimeMs * SESSION_SHARE : Infinity
+    this.#isAuthenticating = false
+    this.#flush()
+  }
+
+  /** KIP-368: a broker closes the connection of an expired session at its next request. */
+  #reauthenticateIfDue(): void {
+    if (this.#isAuthenticating || this.#env.clock.monotonicMs() < this.#reauthenticateAtMs) return
+    this.#authenticate().catch((error: Error) => {
+      if (this.#closed === undefined) this.#connection.close()
+      this.#end(`${format(this.address)}: re-authentication failed: ${error.message}`)
+    })
+  }
+
   #exchange<Request, Input, Response, ResponseInput>(
     api: Api<Request, Input, Response, ResponseInput>,
     version: number,
@@ -251,6 +278,7 @@ export class BrokerConnection {
         correlationId,
         chunks,
         answered: options.answered,
+        isSasl: api.name.startsWith('Sasl'),
         timer: undefined,
         settle(answer) {
           pending.timer?.cancel()
@@ -266,7 +294,9 @@ export class BrokerConnection {
       pending.timer = this.#env.timers.after(timeoutMs, () =>
         this.#expire(pending, api.name, timeoutMs),
       )
-      this.#waiting.push(pending)
+      if (pending.isSasl) this.#waiting.unshift(pending)
+      else this.#waiting.push(pending)
+      this.#reauthenticateIfDue()
       this.#flush()
     })
   }
@@ -288,8 +318,9 @@ export class BrokerConnection {
       this.#closed === undefined &&
       this.#inFlight.length < this.#options.inFlightMax
     ) {
-      const next = this.#waiting.shift()
-      if (next === undefined) return
+      const [next] = this.#waiting
+      if (next === undefined || (this.#isAuthenticating && !next.isSasl)) return
+      this.#waiting.shift()
       if (next.answered) {
         this.#inFlight.push(next)
         this.#owedSinceMs ??= this.#env.clock.monotonicMs()

@@ -5,12 +5,18 @@ import type { NetAddress } from '../env/network.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { RequestInputOf, ResponseOf } from '../protocol/message.ts'
 import { fetch } from '../protocol/messages/fetch.ts'
+import { ZERO_UUID } from '../protocol/schema.ts'
 import { KafkaError, RequestError, throwIfError } from './client-error.ts'
 import type { Cluster, RequestLane } from './cluster.ts'
 import type { ConsumerOptions } from './consumer-options.ts'
 
 export interface FetchPlace {
   readonly topicId: string
+  /**
+   * Allows fetching by name from brokers before Kafka 3.1. They do not check `topicId`, so the caller must notice a recreated topic
+   * from the metadata.
+   */
+  readonly topic?: string
   readonly partition: number
   readonly offset: number
   /** Of what was read before `offset`, so that the leader can tell where its log is another one; -1: not known. */
@@ -45,6 +51,7 @@ type FetchLimits = Pick<
 >
 
 const ANSWER_GRACE_MS = 10_000
+const DIVERGENCE_SINCE = 12
 const TOPIC_IDS_SINCE = 13
 const EPOCH_MAX = 0x7fff_ffff
 const OVER: readonly number[] = [
@@ -89,7 +96,13 @@ export class FetchSession {
     limits: FetchLimits,
   ): Promise<SessionAnswer> {
     const connection = await this.#cluster.connectionTo(this.#at.node, this.#at.lane)
-    if ((connection.versionOf(fetch) ?? 0) < TOPIC_IDS_SINCE) {
+    const all = [...places.values()]
+    const versionMax = all.some(({ topicId }) => topicId === ZERO_UUID)
+      ? TOPIC_IDS_SINCE - 1
+      : Infinity
+    const version = connection.versionOf(fetch, versionMax) ?? 0
+    const isByName = version < TOPIC_IDS_SINCE
+    if (version < DIVERGENCE_SINCE || (isByName && all.some(({ topic }) => topic === undefined))) {
       throw new RequestError('unsupported', 'the node is too old: it does not support topic ids')
     }
     const changed = [...places].filter(([key, place]) => !isSamePlace(this.#told.get(key), place))
@@ -99,9 +112,10 @@ export class FetchSession {
     for (const [key] of gone) this.#told.delete(key)
     const answer = await connection.request(fetch, () => this.#request(changed, gone, limits), {
       timeoutMs: limits.fetchWaitMs + ANSWER_GRACE_MS,
+      versionMax,
     })
     throwIfError(answer.errorCode, 'fetch')
-    const partitions = fetchedOf(answer, this.#told)
+    const partitions = fetchedOf(isByName ? withTopicIds(answer, this.#told) : answer, this.#told)
     this.#id = answer.sessionId
     if (this.#id === 0) this.#forget()
     else this.#epoch = this.#epoch === EPOCH_MAX ? 1 : this.#epoch + 1
@@ -113,16 +127,16 @@ export class FetchSession {
     gone: readonly (readonly [string, FetchPlace])[],
     limits: FetchLimits,
   ): RequestInputOf<typeof fetch> {
-    const byTopic = Map.groupBy(changed, ([, { topicId }]) => topicId)
-    const goneByTopic = Map.groupBy(gone, ([, { topicId }]) => topicId)
+    const byTopic = Map.groupBy(changed, ([, place]) => topicKey(place))
+    const goneByTopic = Map.groupBy(gone, ([, place]) => topicKey(place))
     return {
       maxWaitMs: limits.fetchWaitMs,
       minBytes: limits.fetchBytesMin,
       maxBytes: limits.fetchBytesMax,
       sessionId: this.#id,
       sessionEpoch: this.#epoch,
-      topics: Array.from(byTopic, ([topicId, places]) => ({
-        topicId,
+      topics: Array.from(byTopic.values(), (places) => ({
+        ...topicOf(places[0]![1]),
         partitions: places.map(([, { partition, offset, lastEpoch, leaderEpoch }]) => ({
           partition,
           fetchOffset: offset,
@@ -131,8 +145,8 @@ export class FetchSession {
           partitionMaxBytes: limits.partitionBytesMax,
         })),
       })),
-      forgottenTopicsData: Array.from(goneByTopic, ([topicId, places]) => ({
-        topicId,
+      forgottenTopicsData: Array.from(goneByTopic.values(), (places) => ({
+        ...topicOf(places[0]![1]),
         partitions: places.map(([, { partition }]) => partition),
       })),
     }
@@ -145,13 +159,29 @@ export class FetchSession {
   }
 }
 
-export const placeKey = ({
-  topicId,
-  partition,
-}: Pick<FetchPlace, 'topicId' | 'partition'>): string => `${topicId}-${partition}`
+const topicOf = ({ topicId, topic = '' }: FetchPlace) => ({ topicId, topic })
+
+/** A Kafka with an old inter.broker.protocol.version has no topic ids. */
+const topicKey = ({ topicId, topic }: Pick<FetchPlace, 'topicId' | 'topic'>): string =>
+  topicId === ZERO_UUID ? (topic ?? topicId) : topicId
+
+export const placeKey = (place: Pick<FetchPlace, 'topicId' | 'topic' | 'partition'>): string =>
+  `${topicKey(place)}-${place.partition}`
 
 export function isSamePlace(a: FetchPlace | undefined, b: FetchPlace): boolean {
   return a?.offset === b.offset && a.lastEpoch === b.lastEpoch && a.leaderEpoch === b.leaderEpoch
+}
+
+function withTopicIds(
+  answer: ResponseOf<typeof fetch>,
+  places: ReadonlyMap<string, FetchPlace>,
+): ResponseOf<typeof fetch> {
+  const ids = new Map(Array.from(places.values(), ({ topic, topicId }) => [topic, topicId]))
+  const responses = answer.responses.map((one) => ({
+    ...one,
+    topicId: ids.get(one.topic) ?? one.topicId,
+  }))
+  return { ...answer, responses }
 }
 
 function fetchedOf(
@@ -159,9 +189,9 @@ function fetchedOf(
   places: ReadonlyMap<string, FetchPlace>,
 ): FetchedPlace[] {
   const fetched: FetchedPlace[] = []
-  for (const { topicId, partitions } of responses) {
+  for (const { topicId, topic, partitions } of responses) {
     for (const { partitionIndex, errorCode, highWatermark, records, ...more } of partitions) {
-      const place = places.get(placeKey({ topicId, partition: partitionIndex }))
+      const place = places.get(placeKey({ topicId, topic, partition: partitionIndex }))
       if (place === undefined) continue
       fetched.push({
         place,

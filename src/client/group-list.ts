@@ -1,6 +1,7 @@
 // The groups of a whole cluster. Each node lists those that it coordinates, and a partition of the committed offsets that moves
 // meanwhile may be on no node's list. So each node also tells, before and after its list, which partitions it leads.
 
+import { ErrorCode } from '../protocol/error-codes.ts'
 import { metadata } from '../protocol/messages/metadata.ts'
 import { listGroups } from '../protocol/messages/list-groups.ts'
 import { throwIfError } from './client-error.ts'
@@ -21,9 +22,11 @@ export interface GroupsOfNode {
   readonly led: ReadonlySet<number>
   /** Partitions of the committed offsets that the node knows of; 0 before the first group. */
   readonly partitions: number
+  /** The user may not describe that topic, so `led` and `partitions` say nothing. */
+  readonly isHidden?: boolean
 }
 
-type Coverage = Pick<GroupsOfNode, 'led' | 'partitions'>
+type Coverage = Pick<GroupsOfNode, 'led' | 'partitions' | 'isHidden'>
 
 const OFFSETS_TOPIC = '__consumer_offsets'
 
@@ -61,7 +64,12 @@ export async function whileLeading<T>(
   const led = [...after.epochs].filter(
     ([partition, epoch]) => before.epochs.get(partition) === epoch,
   )
-  return { value, led: new Set(led.map(([partition]) => partition)), partitions: after.partitions }
+  return {
+    value,
+    led: new Set(led.map(([partition]) => partition)),
+    partitions: after.partitions,
+    isHidden: after.isHidden,
+  }
 }
 
 /** Whether every partition of the coordinator's topic is on one of the lists. */
@@ -74,7 +82,11 @@ async function epochsLed(
   connection: BrokerConnection,
   nodeId: number,
   topic: string,
-): Promise<{ readonly epochs: ReadonlyMap<number, number>; readonly partitions: number }> {
+): Promise<{
+  readonly epochs: ReadonlyMap<number, number>
+  readonly partitions: number
+  readonly isHidden: boolean
+}> {
   const { topics } = await connection.request(metadata, () => ({
     topics: [{ name: topic }],
     allowAutoTopicCreation: false,
@@ -84,5 +96,6 @@ async function epochsLed(
   return {
     epochs: new Map(own.map(({ partitionIndex, leaderEpoch }) => [partitionIndex, leaderEpoch])),
     partitions: partitions.length,
+    isHidden: topics[0]?.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED,
   }
 }

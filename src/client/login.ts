@@ -1,4 +1,4 @@
-// How the client logs in on a new connection, where it was told to (SASL, KIP-152).
+// SASL authentication of a connection (KIP-152).
 
 import type { Random } from '../env/env.ts'
 import { ErrorCode, errorMessage } from '../protocol/error-codes.ts'
@@ -9,8 +9,11 @@ import { ScramClient } from '../security/sasl/scram-client.ts'
 import { SCRAM_MECHANISMS, type ScramMechanism } from '../security/sasl/scram-credential.ts'
 import { ClientError } from './client-error.ts'
 import type { BrokerConnection } from './connection.ts'
+import type { TokenSource } from './oauth-tokens.ts'
 
-export interface ClientLogin {
+export type ClientLogin = PasswordLogin | BearerLogin
+
+export interface PasswordLogin {
   readonly mechanism: 'PLAIN' | ScramMechanism
   readonly user: string
   readonly password: string
@@ -18,19 +21,65 @@ export interface ClientLogin {
   readonly isToken?: boolean
 }
 
-export const LOGIN_MECHANISMS: readonly ClientLogin['mechanism'][] = [
+export interface BearerLogin {
+  readonly mechanism: 'OAUTHBEARER'
+  readonly token: TokenSource
+  /** SASL extensions (KIP-342), each as `name=value`. */
+  readonly extensions: readonly string[]
+}
+
+export const LOGIN_MECHANISMS: readonly PasswordLogin['mechanism'][] = [
   'PLAIN',
   ...(Object.keys(SCRAM_MECHANISMS) as ScramMechanism[]),
 ]
 
 const NONCE_BYTES = 24
 
-/** Throws ClientError `refused` where the broker does not let the user in, RequestError where it does not answer. */
+type SaslConnection = Pick<BrokerConnection, 'request' | 'versionOf'>
+
+/**
+ * Returns the session's lifetime in ms, or 0 if it has no limit (KIP-368). Throws ClientError `refused` where the broker rejects the
+ * credentials, RequestError where it does not respond.
+ */
 export async function logIn(
-  connection: Pick<BrokerConnection, 'request' | 'versionOf'>,
-  { mechanism, user, password, isToken = false }: ClientLogin,
+  connection: SaslConnection,
+  login: ClientLogin,
   random: Random,
-): Promise<void> {
+): Promise<number> {
+  await handshake(connection, login.mechanism)
+  let lifetimeMs = 0
+  const exchange = async (message: Uint8Array | string): Promise<string> => {
+    const answer = await connection.request(saslAuthenticate, () => ({
+      authBytes: Buffer.from(message),
+    }))
+    lifetimeMs = answer.sessionLifetimeMs
+    if (answer.errorCode === ErrorCode.NONE) return utf8(answer.authBytes) ?? ''
+    const who = login.mechanism === 'OAUTHBEARER' ? 'the OAuth token' : `user ${login.user}`
+    throw new ClientError(
+      'refused',
+      `${who}: ${answer.errorMessage ?? errorMessage(answer.errorCode)}`,
+    )
+  }
+  if (login.mechanism === 'OAUTHBEARER') {
+    const parts = ['n,,', `auth=Bearer ${await login.token()}`, ...login.extensions, '', '']
+    // RFC 7628: the server responds to an invalid token with a challenge that gives the reason.
+    const reason = await exchange(parts.join('\u0001'))
+    if (reason !== '')
+      throw new ClientError('refused', `the broker rejects the OAuth token: ${reason}`)
+  } else if (login.mechanism === 'PLAIN') {
+    await exchange(plainToken(login))
+  } else {
+    const { mechanism, user, password, isToken = false } = login
+    const nonce = Buffer.from(random.bytes(NONCE_BYTES)).toString('base64url')
+    const client = new ScramClient({ mechanism, user, password, nonce, isToken })
+    const first = await exchange(client.begin())
+    const last = await exchange(scramStep(() => client.prove(first)))
+    scramStep(() => client.check(last))
+  }
+  return lifetimeMs
+}
+
+async function handshake(connection: SaslConnection, mechanism: string): Promise<void> {
   if (connection.versionOf(saslHandshake) !== 1) {
     throw new ClientError(
       'refused',
@@ -49,26 +98,9 @@ export async function logIn(
     )
   }
   if (errorCode !== ErrorCode.NONE) throw new ClientError('refused', errorMessage(errorCode))
-  const exchange = async (token: Uint8Array): Promise<Uint8Array> => {
-    const answer = await connection.request(saslAuthenticate, () => ({ authBytes: token }))
-    if (answer.errorCode === ErrorCode.NONE) return answer.authBytes
-    const why = answer.errorMessage ?? errorMessage(answer.errorCode)
-    throw new ClientError('refused', `user ${user}: ${why}`)
-  }
-  if (mechanism === 'PLAIN') {
-    await exchange(plainToken({ user, password }))
-    return
-  }
-  const nonce = Buffer.from(random.bytes(NONCE_BYTES)).toString('base64url')
-  const client = new ScramClient({ mechanism, user, password, nonce, isToken })
-  const say = async (text: string): Promise<string> =>
-    utf8(await exchange(new TextEncoder().encode(text))) ?? ''
-  const first = await say(client.begin())
-  const last = await say(believing(() => client.prove(first)))
-  believing(() => client.check(last))
 }
 
-function believing<T>(step: () => T): T {
+function scramStep<T>(step: () => T): T {
   try {
     return step()
   } catch (error) {

@@ -1,0 +1,100 @@
+// Where a client gets its OAUTHBEARER token: from an identity provider (KIP-768), or unsigned for development (KIP-255).
+
+import type { Clock } from '../env/env.ts'
+import type { OutgoingHttp } from '../env/outgoing-http.ts'
+import { ClientError } from './client-error.ts'
+
+/** Throws ClientError `refused` where another attempt would not help. */
+export type TokenSource = () => Promise<string>
+
+export interface ClientCredentials {
+  readonly url: string
+  readonly clientId: string
+  readonly clientSecret: string
+  /** Empty: none is requested. */
+  readonly scope: string
+  /** The CAs of the token endpoint, in PEM; undefined: the well-known ones. */
+  readonly authorities: Uint8Array | undefined
+}
+
+const TIMEOUT_MS = 10_000
+const RESPONSE_BYTES_MAX = 1024 * 1024
+/** Connections that open together share a token. A longer reuse would shorten their sessions, which end with the token. */
+const REUSE_MS_MAX = 60_000
+
+/** The client credentials grant of RFC 6749, section 4.4. */
+export function grantedTokens(
+  { clock, http }: { readonly clock: Clock; readonly http: OutgoingHttp },
+  credentials: ClientCredentials,
+): TokenSource {
+  let latest: Promise<string> | undefined
+  let reuseUntilMs = 0
+  const renew = async (): Promise<string> => {
+    let reuseMs = 0
+    reuseUntilMs = Infinity
+    try {
+      const { token, lifetimeMs } = await requestToken(http, credentials)
+      reuseMs = Math.min(lifetimeMs / 2, REUSE_MS_MAX)
+      return token
+    } finally {
+      reuseUntilMs = clock.monotonicMs() + reuseMs
+    }
+  }
+  return () => {
+    if (latest === undefined || clock.monotonicMs() >= reuseUntilMs) latest = renew()
+    return latest
+  }
+}
+
+async function requestToken(
+  http: OutgoingHttp,
+  { url, clientId, clientSecret, scope, authorities }: ClientCredentials,
+): Promise<{ readonly token: string; readonly lifetimeMs: number }> {
+  const endpoint = `the OAuth token endpoint at ${new URL(url).host}`
+  const form = { grant_type: 'client_credentials', ...(scope === '' ? {} : { scope }) }
+  const { status, body } = await http
+    .send({
+      url,
+      method: 'POST',
+      headers: {
+        accept: 'application/json',
+        authorization: `Basic ${Buffer.from(`${clientId}:${clientSecret}`).toString('base64')}`,
+        'content-type': 'application/x-www-form-urlencoded',
+      },
+      body: new URLSearchParams(form).toString(),
+      timeoutMs: TIMEOUT_MS,
+      bytesMax: RESPONSE_BYTES_MAX,
+      ...(authorities === undefined ? {} : { authorities }),
+    })
+    .catch((error: Error) => {
+      throw new Error(`${endpoint}: ${error.message}`, { cause: error })
+    })
+  const { access_token: token, expires_in: seconds, error } = fieldsOf(body)
+  if (status === 200 && typeof token === 'string') {
+    return { token, lifetimeMs: (Number(seconds) || 0) * 1000 }
+  }
+  const reason = typeof error === 'string' ? `, ${error.slice(0, 100)}` : ''
+  const message = `${endpoint} returned no access token (HTTP status ${status}${reason})`
+  if (status >= 500 || status === 429 || status === 408) throw new Error(message)
+  throw new ClientError('refused', `${message}; check its URL, the client id and the secret`)
+}
+
+/** Empty where the body is no JSON object; the caller reports the status. */
+function fieldsOf(body: Uint8Array): Record<string, unknown> {
+  try {
+    return { ...JSON.parse(new TextDecoder().decode(body)) }
+  } catch {
+    return {}
+  }
+}
+
+/** Unsigned tokens, which only a broker without a token validator accepts. */
+export function unsecuredTokens(clock: Clock, claims: object, lifetimeS: number): TokenSource {
+  return async () => {
+    const iat = Math.floor(clock.nowMs() / 1000)
+    const parts = [{ alg: 'none' }, { ...claims, iat, exp: iat + lifetimeS }]
+    return parts
+      .map((part) => `${Buffer.from(JSON.stringify(part)).toString('base64url')}.`)
+      .join('')
+  }
+}
