@@ -15,7 +15,7 @@ import { isSecured, type Processes, type SystemName, systems } from './systems/s
 
 export interface StageOptions {
   readonly system: SystemName
-  readonly nodes: 1 | 3
+  readonly nodes: number
   readonly directory: string
   readonly portBase: number
   readonly warmupSeconds: number
@@ -77,9 +77,9 @@ export class Stage {
     return this.createTopics([name], partitions)
   }
 
-  /** Each with a replica on every node; resolves with the milliseconds until every partition was led. */
+  /** Each with up to three replicas; resolves with the milliseconds until every partition was led. */
   createTopics(names: readonly string[], partitions: number): Promise<number> {
-    const replicationFactor = this.options.nodes
+    const replicationFactor = Math.min(this.options.nodes, 3)
     return this.withCluster(async (cluster) => {
       const startedMs = performance.now()
       for (const name of names) await createTopic(cluster, { name, partitions, replicationFactor })

@@ -8,7 +8,7 @@ import { KafkaServer } from '../../verify/processes/kafka-server.ts'
 
 export interface KafkaOptions {
   readonly directory: string
-  readonly nodes: 1 | 3
+  readonly nodes: number
   /** The nodes use the 20 ports from here on. */
   readonly portBase: number
   /** Further lines of server.properties. */

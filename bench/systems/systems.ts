@@ -15,7 +15,7 @@ export type Processes = Pick<
 
 export interface Place {
   readonly directory: string
-  readonly nodes: 1 | 3
+  readonly nodes: number
   /** The system uses the 120 ports from here on. */
   readonly portBase: number
 }
