@@ -27,7 +27,7 @@ import {
   valuesOf,
   workOn,
 } from '../../src/server/testing/transaction-script.ts'
-import { packFiles, unpackFiles } from './packing.ts'
+import { packHost, unpackOnHost } from './host-files.ts'
 
 const FIXTURE = path.join(import.meta.dirname, 'level-fixtures', 'level-10')
 const NODE = {
@@ -93,30 +93,16 @@ async function write(): Promise<void> {
   await cluster.settle(commitOffsets(coordinator, 'readers', read, member, 5000))
   cluster.kill(1)
 
-  const files = cluster
-    .host(1)
-    .files.files()
-    .map(({ path: name, file }) => {
-      const content = new Uint8Array(file.bytes)
-      file.read(content, 0)
-      return { name, content }
-    })
   const state: NotedState = { endedMs: cluster.simulation.nowMs, open: open.identity!, member }
   mkdirSync(FIXTURE, { recursive: true })
-  writeFileSync(path.join(FIXTURE, 'data'), packFiles(files))
+  writeFileSync(path.join(FIXTURE, 'data'), packHost(cluster.host(1)))
   writeFileSync(path.join(FIXTURE, 'state.json'), `${JSON.stringify(state, null, 2)}\n`)
 }
 
 async function reopened({ endedMs }: NotedState): Promise<SimCluster> {
   const cluster = SimCluster.off({ ...NODE, seed: 2 })
   await cluster.pass(endedMs)
-  const { files } = cluster.host(1)
-  for (const { name, content } of unpackFiles(readFileSync(path.join(FIXTURE, 'data')))) {
-    files.makeDirectory(path.posix.dirname(name))
-    const file = files.createFile(name, 'fixture')
-    file.write(content, 0)
-    files.grew(file, content.length)
-  }
+  unpackOnHost(cluster.host(1), readFileSync(path.join(FIXTURE, 'data')))
   await cluster.boot(1)
   return cluster
 }
