@@ -1,9 +1,10 @@
-// Real processes and the command line: directories of the last release grow and shrink after their upgrade.
+// Real processes and the command line: directories of the last release grow and shrink after their upgrade, and so does a
+// secured cluster.
 
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { test, type TestContext } from 'node:test'
@@ -45,6 +46,14 @@ class NodeProcess {
   }
 }
 
+/** Returns the output of a command, which must succeed. */
+function chronik(line: string, variables: NodeJS.ProcessEnv = {}, input = ''): string {
+  const env = { ...process.env, ...variables }
+  const done = spawnSync(TODAY, line.split(' '), { env, input, encoding: 'utf8', timeout: 120_000 })
+  assert.equal(done.status, 0, `${line}: ${done.stdout}${done.stderr}`)
+  return done.stdout
+}
+
 /** Machines 1 to 5, as ports and directories on this one. */
 async function machines(t: TestContext) {
   const root = mkdtempSync(path.join(tmpdir(), 'chronik-members-'))
@@ -59,33 +68,22 @@ async function machines(t: TestContext) {
   const address = (offset: number) => (machine: number) =>
     `127.0.0.1:${base + 3 * machine + offset}`
   const [kafka, http, raft] = [address(0), address(1), address(2)]
-  const start = (machine: number, flags: readonly string[], program = TODAY): NodeProcess => {
-    const own = ['--data-dir', path.join(root, String(machine)), '--kafka', kafka(machine)]
-    const small = ['--set', 'offsets.topic.num.partitions=3']
+  const launch = (args: readonly string[], program = TODAY): NodeProcess => {
     started.push(
-      new NodeProcess(program, ['start', ...own, '--http', http(machine), ...small, ...flags]),
+      new NodeProcess(program, ['start', ...args, '--set', 'offsets.topic.num.partitions=3']),
     )
     return started.at(-1)!
   }
-  const listening = (machine: number) => ['--raft', raft(machine), '--cluster-secret-file', secret]
-  const run = (machine: number, line: string, input = ''): string => {
-    const env = {
-      ...process.env,
-      CHRONIK_BOOTSTRAP: kafka(machine),
-      CHRONIK_CLUSTER_HTTP: http(machine),
-    }
-    const done = spawnSync(TODAY, line.split(' '), {
-      env,
-      input,
-      encoding: 'utf8',
-      timeout: 120_000,
-    })
-    assert.equal(done.status, 0, `${line}: ${done.stdout}${done.stderr}`)
-    return done.stdout
+  const start = (machine: number, flags: readonly string[], program = TODAY): NodeProcess => {
+    const own = ['--data-dir', path.join(root, String(machine)), '--kafka', kafka(machine)]
+    return launch([...own, '--http', http(machine), ...flags], program)
   }
+  const listening = (machine: number) => ['--raft', raft(machine), '--cluster-secret-file', secret]
+  const run = (machine: number, line: string, input = ''): string =>
+    chronik(line, { CHRONIK_BOOTSTRAP: kafka(machine), CHRONIK_CLUSTER_HTTP: http(machine) }, input)
   const join = (machine: number, through: string) =>
     start(machine, [...listening(machine), '--join', through])
-  return { kafka, raft, start, listening, run, join }
+  return { root, base, launch, kafka, raft, start, listening, run, join }
 }
 
 const READY = /is ready/
@@ -141,5 +139,43 @@ test(
     await join(4, raft(1)).says(/at feature level 6.*chronik cluster upgrade/)
     run(1, 'cluster upgrade')
     await join(4, raft(1)).says(/node 4, is ready/)
+  },
+)
+
+test(
+  'a node with TLS, SASL and ACLs grows to three, and is replaced',
+  { skip: process.platform !== 'linux' && 'it needs several loopback addresses', timeout: 300_000 },
+  async (t) => {
+    const { root, base, launch } = await machines(t)
+    const directory = path.join(root, 'secure')
+    const adminFile = path.join(directory, 'admin.properties')
+    const secure = (line: string) => chronik(`secure ${line} --dir ${directory}`)
+    const start = (node: number, ...flags: string[]) =>
+      launch(['--config', path.join(directory, `node-${node}/chronik.toml`), ...flags])
+    const asAdmin = (line: string, input?: string) =>
+      chronik(line, { CHRONIK_COMMAND_CONFIG: adminFile }, input)
+
+    secure(`init --node 127.0.0.1 --kafka-port ${base} --http-port ${base + 1}`)
+    const standalone = await start(1).says(READY)
+    asAdmin('topic create t --partitions 1')
+    asAdmin('produce t', 'a\n')
+    for (const node of [2, 3, 4]) secure(`node 127.0.0.${node} --raft-port ${base + 2}`)
+    await standalone.stop()
+    const first = await start(1).says(READY)
+    const stranger = await start(2, '--cluster-secret-file', path.join(root, 'secret')).says(
+      /secret/,
+    )
+    assert.notEqual(await stranger.exited, 0)
+    for (const node of [2, 3]) await start(node).says(new RegExp(`node ${node}, is ready`))
+    asAdmin('topic alter t --replication-factor 3')
+    asAdmin('produce t', 'b\n')
+
+    await start(4).says(/node 4, is ready/)
+    writeFileSync(adminFile, readFileSync(adminFile, 'utf8').replaceAll('127.0.0.1:', '127.0.0.4:'))
+    asAdmin('cluster remove 1 --yes')
+    await first.stop()
+    asAdmin('produce t', 'c\n')
+    assert.equal(asAdmin('consume t --until-end'), 'a\nb\nc\n')
+    assert.match(asAdmin('cluster wait'), /3 nodes up/)
   },
 )
