@@ -142,6 +142,8 @@ export interface PartitionView {
     readonly voters: readonly number[]
     readonly target: readonly number[]
   }
+  /** It has no leader for a moment, because its reassignment changes the voters. */
+  readonly switching?: boolean
   readonly isr: readonly number[]
   /** How many have to be in sync for `acks=all`: never more than there are. */
   readonly minInSync: number
@@ -155,6 +157,9 @@ export interface PartitionView {
 export const votingReplicas = (
   partition: Pick<PartitionView, 'replicas' | 'reassignment'>,
 ): readonly number[] => partition.reassignment?.voters ?? partition.replicas
+
+export const isOffline = ({ leader, switching }: PartitionView): boolean =>
+  leader === null && switching !== true
 
 export const isUnderReplicated = (partition: PartitionView): boolean =>
   votingReplicas(partition).some((nodeId) => !partition.isr.includes(nodeId))

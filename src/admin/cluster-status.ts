@@ -7,6 +7,7 @@ import { Turns } from '../env/turns.ts'
 import {
   type ClusterAdmin,
   type ClusterOverview,
+  isOffline,
   isUnderReplicated,
   type NodeView,
   type PartitionView,
@@ -82,8 +83,8 @@ export async function statusOf(admin: ClusterAdmin, timers: Timers): Promise<Clu
       if (isUnderReplicated(partition)) counts.underReplicated++
       if (partition.reassignment !== undefined) reassigning++
       if (partition.isr.length < partition.minInSync) counts.underMinInSync++
-      if (partition.leader === null) counts.offline++
-      else add(leaders, partition.leader)
+      if (isOffline(partition)) counts.offline++
+      if (partition.leader !== null) add(leaders, partition.leader)
       for (const nodeId of partition.replicas) add(replicas, nodeId)
       for (const nodeId of votingReplicas(partition)) {
         if (!partition.isr.includes(nodeId)) add(behind, nodeId)

@@ -165,6 +165,7 @@ export class NodeClusterAdmin implements ClusterAdmin {
       leaderEpoch: leadership.leaderEpoch,
       replicas: partition.replicas,
       ...reassignmentOf(partition),
+      ...(leadership.leaderId < 0 && cluster.switching.has(partition) && { switching: true }),
       isr: cluster.inSyncReplicas(topic, partition),
       minInSync,
       highWatermark: log?.highWatermark ?? null,

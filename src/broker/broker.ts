@@ -108,7 +108,7 @@ export class Broker {
     const config = controller.brokerConfigs()
     const nodeId: NodeId = asNodeId(options.nodeId)
     this.partitions = new Partitions({ ...options, nodeId, metadata: controller })
-    this.cluster = new ClusterView({ nodeId, metadata: controller, host })
+    this.cluster = new ClusterView({ nodeId, metadata: controller, host, clock: env.clock })
     this.#services = openServices(options, this)
     this.transactions = this.#services.transactions
     this.share = this.#services.share

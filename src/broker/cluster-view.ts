@@ -9,9 +9,11 @@ import {
   type TopicImage,
 } from '../controller/metadata-image.ts'
 import { nodeIdsOf } from '../controller/reassignment/membership.ts'
+import type { Clock } from '../env/env.ts'
 import type { Partition } from '../partition/partition.ts'
 import { inSyncCountOf } from '../replication/in-sync.ts'
 import type { LogHost } from '../replicated/replicated-log.ts'
+import { SwitchingPartitions } from './switching-partitions.ts'
 
 export interface NodeAddress {
   readonly nodeId: number
@@ -31,16 +33,19 @@ const NO_LEADER: KnownLeader = { leaderId: -1, leaderEpoch: -1 }
 export class ClusterView {
   readonly nodeId: NodeId
   readonly metadata: MetadataView
+  readonly switching: SwitchingPartitions
   readonly #host: LogHost
 
   constructor(options: {
     readonly nodeId: NodeId
     readonly metadata: MetadataView
     readonly host: LogHost
+    readonly clock: Clock
   }) {
     this.nodeId = options.nodeId
     this.metadata = options.metadata
     this.#host = options.host
+    this.switching = new SwitchingPartitions(options.clock, (node) => this.isUp(node))
   }
 
   /** The nodes that a client may turn to and that have a listener of that name, by id. */

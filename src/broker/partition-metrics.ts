@@ -139,7 +139,9 @@ function declareTotals(metrics: Metrics, { partitions, cluster }: Parts): void {
     'Partitions with a replica on this node and no known leader',
     ({ topicId, index }) => {
       const topic = cluster.metadata.image.topicsById.get(topicId)
-      return topic !== undefined && cluster.leadership(topic, index).leaderId < 0
+      if (topic === undefined || cluster.leadership(topic, index).leaderId >= 0) return false
+      const partition = topic.partitions[index]
+      return partition === undefined || !cluster.switching.has(partition)
     },
   )
 }

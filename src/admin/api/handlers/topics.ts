@@ -9,7 +9,12 @@ import {
 import { keyOf } from '../../../client/partition-offsets.ts'
 import { internalTopicSpec } from '../../../controller/internal-topics.ts'
 import { Turns } from '../../../env/turns.ts'
-import { isUnderReplicated, type PartitionView, type TierView } from '../../cluster-admin.ts'
+import {
+  isOffline,
+  isUnderReplicated,
+  type PartitionView,
+  type TierView,
+} from '../../cluster-admin.ts'
 import { AclOperation, AclResource, CLUSTER_NAME } from '../../../security/rights.ts'
 import { ApiError } from '../../errors.ts'
 import { notAllowed } from '../access.ts'
@@ -210,7 +215,7 @@ async function describe(
     tieredBytes += partition.tier?.bytes ?? 0
     partitions.push(partition)
     if (isUnderReplicated(view)) counts.underReplicated++
-    if (view.leader === null) counts.offline++
+    if (isOffline(view)) counts.offline++
     // Null where one of them is not known: a sum that lacks something would look like a loss.
     bytes = bytes === null || partition.bytes === null ? null : bytes + partition.bytes
     const { logStart, highWatermark } = partition

@@ -16,6 +16,10 @@ export const partition = z.strictObject({
     'Node ids, the preferred leader first. During a reassignment: the target, then the replicas that are being removed.',
     z.array(index()),
   ),
+  switching: about(
+    'Present while a change of voters leaves the partition without a leader for a moment. It does not count as offline.',
+    z.optional(z.boolean()),
+  ),
   reassignment: about(
     'Absent unless the partition is being reassigned.',
     z.optional(

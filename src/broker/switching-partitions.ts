@@ -1,0 +1,32 @@
+// Every change of voters is an election, so a moving partition has no leader for a few milliseconds. While thousands move, some always
+// have none. Status and metrics must not report these as offline, and must not hide an election that fails.
+
+import type { NodeId } from '../base/brand.ts'
+import type { PartitionImage } from '../controller/metadata-image.ts'
+import { hasMajority } from '../controller/reassignment/steps.ts'
+import type { Clock } from '../env/env.ts'
+
+const ELECTION_MS_MAX = 1_000
+
+export class SwitchingPartitions {
+  readonly #clock: Clock
+  readonly #isUp: (node: NodeId) => boolean
+  /** By step: when its partition was first found without a leader. */
+  readonly #sinceMs = new WeakMap<object, number>()
+
+  constructor(clock: Clock, isUp: (node: NodeId) => boolean) {
+    this.#clock = clock
+    this.#isUp = isUp
+  }
+
+  /** Of a partition without a leader: whether a change of its voters explains that. */
+  has({ membership }: PartitionImage): boolean {
+    const step = membership?.reassignment?.step
+    if (membership === undefined || step === undefined) return false
+    if (![membership, step].every(({ voters }) => hasMajority(voters, this.#isUp))) return false
+    const nowMs = this.#clock.monotonicMs()
+    const sinceMs = this.#sinceMs.get(step) ?? nowMs
+    this.#sinceMs.set(step, sinceMs)
+    return nowMs - sinceMs < ELECTION_MS_MAX
+  }
+}
