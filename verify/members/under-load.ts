@@ -3,6 +3,7 @@
 //
 //   node verify/members/under-load.ts [--runs 10] [--seed 1]
 
+import path from 'node:path'
 import { optionsOf } from '../../src/chaos/asked.ts'
 import { perform } from '../../src/chaos/perform.ts'
 import type { Scenario } from '../../src/chaos/scenario.ts'
@@ -24,6 +25,7 @@ const inSequence = (parts: readonly Scenario[]): Scenario => ({
   },
 })
 
+const program = [path.join(import.meta.dirname, '../../bin/chronik')] as const
 const first = Number(values.seed)
 for (let seed = first; seed < first + Number(values.runs); seed++) {
   const given = {
@@ -37,5 +39,5 @@ for (let seed = first; seed < first + Number(values.runs); seed++) {
   const scenario = inSequence(seed === 1 ? [grow, shrink, shrink] : [grow, shrink])
   const command = `node verify/members/under-load.ts --runs 1 --seed ${seed}`
   console.log(command)
-  await perform({ ...(await optionsOf(grow.name, given)), scenario, command }, given)
+  await perform({ ...(await optionsOf(grow.name, given)), scenario, command, program }, given)
 }
