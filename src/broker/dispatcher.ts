@@ -68,6 +68,8 @@ export interface ApiHandler<Request, Response> {
   failed(request: Request, error: ErrorCode, context: RequestContext): Response
   /** What is to be called once the response has left, so that nobody reads its memory any more; perhaps never. */
   onceSent?(response: Response): (() => void) | undefined
+  /** An estimate of the buffer that the response needs to be encoded in one piece. */
+  bufferBytes?(response: Response): number | undefined
 }
 
 /** One row of the table, with its types closed over. */
@@ -161,7 +163,13 @@ export function served<Request, Response>(
         findErrors(outcome, note)
         if (onError !== undefined) errors.forEach(onError)
         const redirects = errors.some(isRedirect)
-        const chunks = encodeResponse(api, version, correlationId, outcome)
+        const chunks = encodeResponse(
+          api,
+          version,
+          correlationId,
+          outcome,
+          handler.bufferBytes?.(outcome),
+        )
         return response(chunks, redirects, handler.onceSent?.(outcome))
       }
       const fail = (error: unknown): Answer => {

@@ -88,7 +88,7 @@ export class RequestMetrics {
     request: { readonly bytes: number; readonly arrivedMs: number },
   ): CountedRequest {
     const api = this.#byApi.get(key)
-    assert(api !== undefined, () => `API ${key} is not counted`)
+    assert(api !== undefined, 'every served API is counted')
     return new CountedRequest(api, request, this.#timesOf(api, request.arrivedMs))
   }
 

@@ -167,7 +167,8 @@ function asStored(records: Uint8Array, valid: ValidBatch, config: TopicConfigs):
     gzip: config['compression.gzip.level'],
     zstd: config['compression.zstd.level'],
   }
-  return recompressed(records, valid.payload, { codec, level: levels[codec] })
+  const payload = valid.decompressed ?? records.subarray(BATCH_HEADER_BYTES)
+  return recompressed(records, payload, { codec, level: levels[codec] })
 }
 
 /** What was small enough as it came may have grown. */

@@ -62,7 +62,7 @@ function arrayCodec(element: ValueCodec, { flexible }: Version, options: Nullabi
       }
       if (!Array.isArray(value)) return writer.fail(`${String(value)} is not an array`)
       writeLength(writer, value.length, flexible)
-      for (const item of value as readonly unknown[]) element.encode(writer, item)
+      for (let i = 0; i < value.length; i++) element.encode(writer, value[i])
     },
   }
 }
@@ -126,35 +126,25 @@ function structCodec(node: StructNode, version: Version, options: Nullability): 
   let bytesMin = version.flexible ? 1 : 0
   for (const field of plain) bytesMin += field.codec.bytesMin
 
-  const { read, write } = fieldWalk(plain, defaults)
-  const decodeFields = (reader: Reader): Values => {
-    const value = read(reader)
-    if (version.flexible) decodeTagged(reader, tagged, value)
-    return value
-  }
-  const encodeFields = (writer: Writer, value: Values): void => {
-    for (const field of absent) refuseAbsent(writer, field, value[field.name], defaults)
-    write(writer, value)
-    if (version.flexible) encodeTagged(writer, tagged, value)
-  }
-  if (options.nullable) return nullableStruct(bytesMin, decodeFields, encodeFields)
-  return {
-    bytesMin,
-    decode: decodeFields,
-    encode: (writer, value) => {
-      if (typeof value !== 'object' || value === null)
-        writer.fail(`${String(value)} is not a struct`)
-      encodeFields(writer, value as Values)
+  const isAlwaysTagged = tagged.some(({ writesNull }) => writesNull)
+  const walk = fieldWalk({
+    fields: plain,
+    defaults,
+    flexible: version.flexible,
+    rare: isAlwaysTagged ? undefined : [...absent, ...tagged].map(({ name }) => name),
+    readTagged: (reader, value, count) => decodeTagged(reader, tagged, value, count),
+    writeRest(writer, value) {
+      for (const field of absent) refuseAbsent(writer, field, value[field.name], defaults)
+      if (version.flexible) encodeTagged(writer, tagged, value)
     },
-  }
+  })
+  const codec = { bytesMin, ...walk }
+  return options.nullable ? nullableStruct(codec) : codec
 }
 
 /** A struct that may be null is preceded by one byte: 1, or -1 for null. */
-function nullableStruct(
-  bytesMin: number,
-  decodeFields: (reader: Reader) => Values,
-  encodeFields: (writer: Writer, value: Values) => void,
-): ValueCodec {
+function nullableStruct(struct: ValueCodec): ValueCodec {
+  const { bytesMin } = struct
   return {
     bytesMin: 1,
     decode(reader) {
@@ -162,13 +152,12 @@ function nullableStruct(
       if (mark === -1) return null
       if (mark !== 1) reader.fail(`${mark} where 1 or -1 marks a struct`)
       if (bytesMin > reader.remaining) reader.fail(`${bytesMin} bytes needed`)
-      return decodeFields(reader)
+      return struct.decode(reader)
     },
     encode(writer, value) {
       if (value === null) return writer.int8(-1)
-      if (typeof value !== 'object') writer.fail(`${String(value)} is not a struct`)
       writer.int8(1)
-      encodeFields(writer, value as Values)
+      struct.encode(writer, value)
     },
   }
 }
@@ -188,9 +177,12 @@ function withZeroForNull(codec: ValueCodec): ValueCodec {
 }
 
 /** KIP-482: the tags ascend; what is unknown is skipped. */
-function decodeTagged(reader: Reader, known: readonly TaggedField[], value: Values): void {
-  const count = reader.unsignedVarint()
-  if (count === 0) return
+function decodeTagged(
+  reader: Reader,
+  known: readonly TaggedField[],
+  value: Values,
+  count: number,
+): void {
   if (count * 2 > reader.remaining) reader.fail(`${count} tagged fields`)
   let previous = -1
   for (let i = 0; i < count; i++) {
@@ -211,12 +203,10 @@ function decodeTagged(reader: Reader, known: readonly TaggedField[], value: Valu
 }
 
 function encodeTagged(writer: Writer, tagged: readonly TaggedField[], value: Values): void {
-  if (tagged.length === 0) return writer.unsignedVarint(0)
   const isPresent = ({ name, default: standard, writesNull }: TaggedField): boolean => {
     const given = value[name]
     return writesNull || (given !== undefined && !sameValue(given, standard))
   }
-  if (!tagged.some(isPresent)) return writer.unsignedVarint(0)
   const present = tagged.filter(isPresent)
   writer.unsignedVarint(present.length)
   for (const field of present) {

@@ -1,7 +1,8 @@
-// Reads and writes the untagged fields of one struct, one after the other. A loop over the fields that all structs share sees so many
-// shapes that V8 looks up every name and every call anew. So each struct gets functions of its own, in which the loop is written
-// out. Their text holds nothing but the names of our schemas' fields. Where the process forbids code from text, the loop is used.
+// Reads and writes the fields of one struct. A loop that all structs share sees so many shapes that V8 looks up every name and every
+// call dynamically. So each struct gets generated functions, in which the loop is unrolled. Their source holds only names from our
+// schemas. If the process forbids code generation, the loop is used.
 
+import { sameValue } from './defaults.ts'
 import type { ValueCodec } from './plain-codecs.ts'
 import type { Reader } from './reader.ts'
 import type { Writer } from './writer.ts'
@@ -15,64 +16,107 @@ export interface WalkedField {
   readonly fallback: unknown
 }
 
-export interface FieldWalk {
-  /** The value has every name of the defaults, in their order: all values of a type have one shape. */
-  readonly read: (reader: Reader) => Values
-  readonly write: (writer: Writer, value: Values) => void
+export interface StructLayout {
+  /** The untagged fields of this version. */
+  readonly fields: readonly WalkedField[]
+  /** Of all fields. A decoded value has these names in this order, so all values of a type have one shape. */
+  readonly defaults: Values
+  /** A count of tagged fields follows the others. */
+  readonly flexible: boolean
+  /** The fields that usually have their default: tagged ones, and those that this version lacks. Undefined: `writeRest` is always needed. */
+  readonly rare: readonly string[] | undefined
+  /** Called if the count of tagged fields is not 0. */
+  readonly readTagged: (reader: Reader, value: Values, count: number) => void
+  /** Writes the tagged fields with their count, and rejects a field that this version lacks. */
+  readonly writeRest: (writer: Writer, value: Values) => void
 }
 
-export function fieldWalk(fields: readonly WalkedField[], defaults: Values): FieldWalk {
+export type FieldWalk = Pick<ValueCodec, 'decode' | 'encode'>
+
+export function fieldWalk(layout: StructLayout): FieldWalk {
   try {
-    return writtenOutWalk(fields, defaults)
+    return generatedWalk(layout)
   } catch (error) {
     if (!(error instanceof EvalError)) throw error
-    return loopingWalk(fields, defaults)
+    return loopingWalk(layout)
   }
 }
 
-function loopingWalk(fields: readonly WalkedField[], defaults: Values): FieldWalk {
+function asStruct(writer: Writer, value: unknown): Values {
+  if (typeof value !== 'object' || value === null) writer.fail(`${String(value)} is not a struct`)
+  return value as Values
+}
+
+function loopingWalk({
+  fields,
+  defaults,
+  flexible,
+  readTagged,
+  writeRest,
+}: StructLayout): FieldWalk {
   return {
-    read(reader) {
+    decode(reader) {
       const value = { ...defaults }
       for (const { name, codec } of fields) {
         reader.field = name
         value[name] = codec.decode(reader)
       }
+      if (flexible) readTagged(reader, value, reader.unsignedVarint())
       return value
     },
-    write(writer, value) {
+    encode(writer, struct) {
+      const value = asStruct(writer, struct)
       for (const { name, codec, fallback } of fields) {
         writer.field = name
         const given = value[name]
         codec.encode(writer, given === undefined ? fallback : given)
       }
+      writeRest(writer, value)
     },
   }
 }
 
-function writtenOutWalk(fields: readonly WalkedField[], defaults: Values): FieldWalk {
-  const each = (line: (name: string, i: number) => string): string =>
-    fields.map(({ name }, i) => line(JSON.stringify(name), i)).join('\n')
+function generatedWalk(layout: StructLayout): FieldWalk {
+  const { fields, defaults, flexible, rare } = layout
+  const each = (line: (name: string, i: number, codec: ValueCodec) => string): string =>
+    fields.map(({ name, codec }, i) => line(JSON.stringify(name), i, codec)).join('\n')
   const properties = Object.keys(defaults).map((key) => {
     const name = JSON.stringify(key)
     const i = fields.findIndex((field) => field.name === key)
     return `${name}: ${i < 0 ? `defaults[${name}]` : `value${i}`}`
   })
+  const reads = each((name, i, { methods }) => {
+    const read = methods === undefined ? `codec${i}.decode(reader)` : `reader.${methods.read}()`
+    return `reader.field = ${name}; const value${i} = ${read};`
+  })
+  const writes = each((name, i, { methods }) => {
+    const call = methods === undefined ? `codec${i}.encode(writer, ` : `writer.${methods.write}(`
+    return `writer.field = ${name}; given = value[${name}]; ${call}given === undefined ? fallback${i} : given);`
+  })
+  const rareTests = rare
+    ?.map((key) => JSON.stringify(key))
+    .map(
+      (name) => `(value[${name}] !== undefined && !sameValue(value[${name}], defaults[${name}]))`,
+    )
   const text = `'use strict'
+    const { fields, defaults, readTagged, writeRest } = layout;
     ${each((_, i) => `const { codec: codec${i}, fallback: fallback${i} } = fields[${i}];`)}
     return {
-      read(reader) {
-        ${each((name, i) => `reader.field = ${name}; const value${i} = codec${i}.decode(reader);`)}
-        return { ${properties.join(', ')} };
+      decode(reader) {
+        ${reads}
+        const value = { ${properties.join(', ')} };
+        ${flexible ? 'const count = reader.unsignedVarint(); if (count > 0) readTagged(reader, value, count);' : ''}
+        return value;
       },
-      write(writer, value) {
+      encode(writer, struct) {
+        const value = asStruct(writer, struct);
         let given;
-        ${each(
-          (name, i) => `writer.field = ${name}; given = value[${name}];
-            codec${i}.encode(writer, given === undefined ? fallback${i} : given);`,
-        )}
+        ${writes}
+        if (${['false', ...(rareTests ?? ['true'])].join(' || ')}) writeRest(writer, value);
+        ${flexible ? 'else writer.unsignedVarint(0);' : ''}
       },
     };`
   // oxlint-disable-next-line no-implied-eval -- the head of this file says why, and what the text is made of
-  return new Function('fields', 'defaults', text)(fields, defaults) as FieldWalk
+  const generate = new Function('layout', 'asStruct', 'sameValue', text)
+  return generate(layout, asStruct, sameValue) as FieldWalk
 }

@@ -103,8 +103,8 @@ export class FrameSplitter {
   }
 
   #checkedSize(): number {
-    const [a, b, c, d] = this.#sizeBytes as unknown as [number, number, number, number]
-    const size = (a << 24) | (b << 16) | (c << 8) | d
+    const bytes = this.#sizeBytes
+    const size = (bytes[0]! << 24) | (bytes[1]! << 16) | (bytes[2]! << 8) | bytes[3]!
     if (size < 0 || size > this.#frameBytesMax) {
       throw new ProtocolError(
         `the frame declares ${size} bytes, but at most ${this.#frameBytesMax} are allowed`,

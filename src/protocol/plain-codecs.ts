@@ -8,6 +8,8 @@ import type { Writer } from './writer.ts'
 export interface ValueCodec {
   /** The fewest bytes a value takes; bounds array lengths before anything is allocated. */
   readonly bytesMin: number
+  /** Set if the codec only calls these methods of Reader and Writer, so that generated code can call them itself. */
+  readonly methods?: { readonly read: string; readonly write: string }
   decode(reader: Reader): unknown
   encode(writer: Writer, value: unknown): void
 }
@@ -26,13 +28,18 @@ export interface Nullability {
 
 type FixedKind = Exclude<ScalarKind, 'string' | 'bytes' | 'records'>
 
-function fixed<T>(
+function fixed(
   bytesMin: number,
-  decode: (reader: Reader) => T,
-  encode: (writer: Writer, value: T) => void,
+  read: Exclude<FixedKind, 'bool'>,
+  write: Exclude<FixedKind, 'bool' | 'int64Clamped'>,
 ): ValueCodec {
-  // The writer checks at run time that the value is what it should be.
-  return { bytesMin, decode, encode: (writer, value) => encode(writer, value as T) }
+  return {
+    bytesMin,
+    methods: { read, write },
+    decode: (reader) => reader[read](),
+    // The writer checks at run time that the value is what it should be.
+    encode: (writer, value) => writer[write](value as never),
+  }
 }
 
 export const SCALARS: { readonly [K in FixedKind]: ValueCodec } = {
@@ -45,56 +52,16 @@ export const SCALARS: { readonly [K in FixedKind]: ValueCodec } = {
       writer.int8(value ? 1 : 0)
     },
   },
-  int8: fixed(
-    1,
-    (reader) => reader.int8(),
-    (writer, value) => writer.int8(value),
-  ),
-  int16: fixed(
-    2,
-    (reader) => reader.int16(),
-    (writer, value) => writer.int16(value),
-  ),
-  int32: fixed(
-    4,
-    (reader) => reader.int32(),
-    (writer, value) => writer.int32(value),
-  ),
-  int64: fixed(
-    8,
-    (reader) => reader.int64(),
-    (writer, value) => writer.int64(value),
-  ),
-  int64OrMax: fixed(
-    8,
-    (reader) => reader.int64OrMax(),
-    (writer, value) => writer.int64OrMax(value),
-  ),
-  int64Clamped: fixed(
-    8,
-    (reader) => reader.int64Clamped(),
-    (writer, value) => writer.int64(value),
-  ),
-  uint16: fixed(
-    2,
-    (reader) => reader.uint16(),
-    (writer, value) => writer.uint16(value),
-  ),
-  uint32: fixed(
-    4,
-    (reader) => reader.uint32(),
-    (writer, value) => writer.uint32(value),
-  ),
-  float64: fixed(
-    8,
-    (reader) => reader.float64(),
-    (writer, value) => writer.float64(value),
-  ),
-  uuid: fixed(
-    16,
-    (reader) => reader.uuid(),
-    (writer, value) => writer.uuid(value),
-  ),
+  int8: fixed(1, 'int8', 'int8'),
+  int16: fixed(2, 'int16', 'int16'),
+  int32: fixed(4, 'int32', 'int32'),
+  int64: fixed(8, 'int64', 'int64'),
+  int64OrMax: fixed(8, 'int64OrMax', 'int64OrMax'),
+  int64Clamped: fixed(8, 'int64Clamped', 'int64'),
+  uint16: fixed(2, 'uint16', 'uint16'),
+  uint32: fixed(4, 'uint32', 'uint32'),
+  float64: fixed(8, 'float64', 'float64'),
+  uuid: fixed(16, 'uuid', 'uuid'),
 }
 
 /** The only negative length is -1, and only where null is allowed. */

@@ -129,12 +129,16 @@ export class Reader {
   /** The nearest safe integer. */
   int64Clamped(): number {
     const value = this.#rounded64()
+    if (Number.isSafeInteger(value)) return value
     return Math.max(Number.MIN_SAFE_INTEGER, Math.min(value, Number.MAX_SAFE_INTEGER))
   }
 
   #rounded64(): number {
     const at = this.#take(8)
-    return this.#int32At(at) * TWO_32 + (this.#int32At(at + 4) >>> 0)
+    const high = this.#int32At(at)
+    const low = this.#int32At(at + 4)
+    // V8 boxes the result of floating-point arithmetic, and from then on every value of the fields that it is stored in.
+    return high === low >> 31 ? low : high * TWO_32 + (low >>> 0)
   }
 
   /** As `int64Clamped`, and `INT64_MAX` for exactly `Long.MAX_VALUE`. */
@@ -171,6 +175,7 @@ export class Reader {
   /** Malformed UTF-8 becomes U+FFFD, as in Kafka. That takes three bytes, and the result must still fit a record or an RPC. */
   string(length: number): string {
     if (length > STRING_BYTES_MAX) this.fail(`string of ${length} bytes`)
+    if (length === 0) return ''
     const at = this.#take(length)
     const text = this.#bytes.toString('utf8', at, at + length)
     if (3 * length > STRING_BYTES_MAX && Buffer.byteLength(text) > STRING_BYTES_MAX) {

@@ -22,23 +22,24 @@ export function encodeRequest<Request, Input>(
   header: { readonly correlationId: number; readonly clientId: string | null },
   body: Input,
 ): Uint8Array[] {
-  return framed((writer) => {
-    encodeRequestHeader(writer, { apiKey: api.key, apiVersion: version, ...header })
-    api.request.encodeTo(writer, body, version)
-  })
+  const writer = beginFrame()
+  encodeRequestHeader(writer, { apiKey: api.key, apiVersion: version, ...header })
+  api.request.encodeTo(writer, body, version)
+  return endFrame(writer)
 }
 
-/** A response with its size prefix, as chunks to be written in order; records are referenced, not copied. */
+/** A response with its size prefix, as chunks to be written in order; large records are referenced, not copied. */
 export function encodeResponse<Response, Input>(
   api: Responses<Response, Input>,
   version: number,
   correlationId: number,
   body: Input,
+  bufferBytes?: number,
 ): Uint8Array[] {
-  return framed((writer) => {
-    encodeResponseHeader(writer, { apiKey: api.key, apiVersion: version }, correlationId)
-    api.response.encodeTo(writer, body, version)
-  })
+  const writer = beginFrame(bufferBytes)
+  encodeResponseHeader(writer, { apiKey: api.key, apiVersion: version }, correlationId)
+  api.response.encodeTo(writer, body, version)
+  return endFrame(writer)
 }
 
 /** Reads a response frame (without its size) to a request that was sent in `version`. */
@@ -67,10 +68,13 @@ export function decodeRequest<Request, Input>(
 }
 
 /** The size is known only at the end, so its four bytes are claimed first and filled in last. */
-function framed(write: (writer: Writer) => void): Uint8Array[] {
-  const writer = new Writer()
+function beginFrame(bufferBytes?: number): Writer {
+  const writer = new Writer(bufferBytes)
   writer.int32(0)
-  write(writer)
+  return writer
+}
+
+function endFrame(writer: Writer): Uint8Array[] {
   const size = writer.size - 4
   const chunks = writer.finish()
   const first = chunks[0]!

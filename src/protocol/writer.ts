@@ -9,6 +9,8 @@ import { uuidBytes } from './uuids.ts'
 const TWO_32 = 2 ** 32
 /** Byte fields below this are copied: a separate chunk would cost more than the copy. */
 const REFERENCE_BYTES_MIN = 1024
+/** Byte fields below this are copied if the buffer has space: a socket would copy them together anyway. */
+export const INLINE_BYTES_MAX = 4096
 /** Strings up to this length are tried as ASCII first, which avoids a call out of JavaScript. */
 const SHORT_STRING_MAX = 64
 
@@ -122,8 +124,10 @@ export class Writer {
 
   /** Copies small values and references large ones. */
   bytes(value: Uint8Array): void {
-    if (value.byteLength >= REFERENCE_BYTES_MIN) return this.reference(value)
-    const at = this.#room(value.byteLength)
+    const { length } = value
+    const fits = this.#position + length <= this.#buffer.length
+    if (length >= (fits ? INLINE_BYTES_MAX : REFERENCE_BYTES_MIN)) return this.reference(value)
+    const at = this.#room(length)
     this.#buffer.set(value, at)
   }
 

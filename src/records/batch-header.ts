@@ -58,7 +58,10 @@ export function int32At(bytes: Uint8Array, at: number): number {
  * a batch is checked for that once, when it comes in.
  */
 export function int64At(bytes: Uint8Array, at: number): number {
-  return int32At(bytes, at) * 0x1_0000_0000 + (int32At(bytes, at + 4) >>> 0)
+  const high = int32At(bytes, at)
+  const low = int32At(bytes, at + 4)
+  // Without floating-point arithmetic, V8 need not box a small value.
+  return high === low >> 31 ? low : high * 0x1_0000_0000 + (low >>> 0)
 }
 
 export function putInt16(bytes: Uint8Array, at: number, value: number): void {
@@ -147,7 +150,7 @@ export const lastSequenceAt = (bytes: Uint8Array, at: number): number => {
 
 /** `sequence` moved on by `count` (≥ 0), wrapping from 2^31 − 1 to 0. */
 export function sequencePlus(sequence: number, count: number): number {
-  return (sequence + count) % 0x8000_0000
+  return (sequence + count) & 0x7fff_ffff
 }
 
 export const recordCountAt = (bytes: Uint8Array, at: number): number =>
@@ -208,6 +211,7 @@ export function* batchesIn(bytes: Uint8Array): Generator<number, void, void> {
 
 /** The summary of each of the concatenated batches, which must be whole and validated before. */
 export function summarizeBatches(bytes: Uint8Array): BatchSummary[] {
+  if (wholeBatchBytesAt(bytes, 0) === bytes.length) return [summarizeBatch(bytes, 0)]
   const summaries: BatchSummary[] = []
   for (const at of batchesIn(bytes)) summaries.push(summarizeBatch(bytes, at))
   return summaries

@@ -43,8 +43,8 @@ export type ValidationError = keyof typeof VALIDATION_ERRORS
 export interface ValidBatch {
   readonly kind: 'valid'
   readonly codec: Codec
-  /** Its records, uncompressed. */
-  readonly payload: Uint8Array
+  /** Its records, if the batch is compressed. */
+  readonly decompressed: Uint8Array | undefined
   readonly recordCount: number
   /** The largest timestamp of its records, -1 where none has one. */
   readonly maxTimestampMs: number
@@ -254,7 +254,7 @@ function checkRecords(bytes: Uint8Array, rules: ValidationRules): ValidBatch | I
   return {
     kind: 'valid',
     codec,
-    payload: cursor.bytes.subarray(start),
+    decompressed: codec === 'none' ? undefined : cursor.bytes,
     recordCount: count,
     maxTimestampMs,
     maxTimestampRight: maxTimestampMs === header.maxTimestampAt(bytes, 0),

@@ -4,6 +4,7 @@ import type { FetchAnswer } from '../../partition/fetch.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ResponseInputOf } from '../../protocol/message.ts'
 import type { fetch } from '../../protocol/messages/fetch.ts'
+import { INLINE_BYTES_MAX } from '../../protocol/writer.ts'
 import type { ClusterView } from '../cluster-view.ts'
 import type { RequestContext } from '../handler.ts'
 import { CurrentLeaders } from '../handlers/current-leaders.ts'
@@ -12,6 +13,7 @@ import type { FetchEntry } from './fetch-entry.ts'
 export type FetchResponse = ResponseInputOf<typeof fetch> & {
   /** Returns the buffers that hold the records to their pool. */
   readonly release?: (() => void) | undefined
+  readonly bufferBytes?: number
 }
 type PartitionData = FetchResponse['responses'][number]['partitions'][number]
 
@@ -21,6 +23,9 @@ const ZSTD_SINCE = 10
 const DIVERGING_EPOCH_SINCE = 12
 /** KIP-951. */
 const CURRENT_LEADER_SINCE = 16
+/** Upper estimates of what is encoded besides records and topic names. */
+const HEADER_BYTES = 32
+const PARTITION_BYTES = 44
 const NONE: readonly never[] = []
 
 export class FetchResponseBuilder {
@@ -29,6 +34,7 @@ export class FetchResponseBuilder {
   readonly #readCommitted: boolean
   readonly #topics: { topic: string; topicId: string; partitions: PartitionData[] }[] = []
   #releases: (() => void)[] | undefined
+  #bufferBytes = HEADER_BYTES
   #leaders: CurrentLeaders | undefined
 
   constructor(cluster: ClusterView, context: RequestContext, readCommitted: boolean) {
@@ -43,11 +49,17 @@ export class FetchResponseBuilder {
     if (records !== undefined && partition !== undefined) {
       partition.traffic.fetchedBytes += records.bytes
       if (records.release !== undefined) (this.#releases ??= []).push(records.release)
+      for (const { length } of records.chunks)
+        if (length < INLINE_BYTES_MAX) this.#bufferBytes += length
     }
     const data = this.#partitionData(entry, answer)
+    this.#bufferBytes += PARTITION_BYTES
     const last = this.#topics.at(-1)
     if (last?.topic === topic && last.topicId === topicId) last.partitions.push(data)
-    else this.#topics.push({ topic, topicId, partitions: [data] })
+    else {
+      this.#topics.push({ topic, topicId, partitions: [data] })
+      this.#bufferBytes += HEADER_BYTES + topic.length
+    }
   }
 
   build(sessionId: number): FetchResponse {
@@ -59,6 +71,7 @@ export class FetchResponseBuilder {
       throttleTimeMs: 0,
       responses: this.#topics,
       nodeEndpoints: leaders?.endpoints ?? NONE,
+      bufferBytes: this.#bufferBytes,
       release: releases && (() => releases.forEach((release) => release())),
     }
   }

@@ -8,6 +8,8 @@ import type { Partition } from '../../partition/partition.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { FetchEntry, type FetchPosition, recordBytesOf, type TopicRef } from './fetch-entry.ts'
 
+const INSERTION_SORT_MAX = 32
+
 /** The request that is reading a set. */
 export interface SetReader {
   /** Called from within the log, so it must not read. */
@@ -129,7 +131,7 @@ export class FetchSet {
   }
 
   sortPending(): void {
-    if (!this.#isSorted) this.#pending.sort(byRank)
+    if (!this.#isSorted) sortByRank(this.#pending)
     this.#isSorted = true
   }
 
@@ -193,6 +195,16 @@ export class FetchSet {
   }
 }
 
+/** `Array.prototype.sort` allocates about 1 KB, however short the array is. */
+function sortByRank(entries: FetchEntry[]): void {
+  if (entries.length > INSERTION_SORT_MAX) return void entries.sort((a, b) => a.rank - b.rank)
+  for (let i = 1; i < entries.length; i++) {
+    const entry = entries[i]!
+    let at = i
+    for (; at > 0 && entries[at - 1]!.rank > entry.rank; at--) entries[at] = entries[at - 1]!
+    entries[at] = entry
+  }
+}
+
 const isPending = (entry: FetchEntry): boolean => entry.isPending
-const byRank = (a: FetchEntry, b: FetchEntry): number => a.rank - b.rank
 const keyOf = ({ topic, topicId }: TopicRef): string => (topicId === ZERO_UUID ? topic : topicId)

@@ -47,6 +47,10 @@ export class FetchHandler implements ApiHandler<Request, FetchResponse> {
     return release
   }
 
+  bufferBytes({ bufferBytes }: FetchResponse): number | undefined {
+    return bufferBytes
+  }
+
   failed(_request: Request, error: ErrorCode): FetchResponse {
     return emptyResponse(error, 0)
   }
