@@ -16,7 +16,7 @@ import {
 import { type Codec, UNCOMPRESSED_BYTES_MAX } from '../records/codecs.ts'
 import { recompressed, setTimestamps } from '../records/rewrite.ts'
 import { validatedOrRepaired } from '../records/repair.ts'
-import type { RecordError, ValidBatch } from '../records/validate.ts'
+import type { RecordError, ValidationRules, ValidBatch } from '../records/validate.ts'
 import { unreachable } from '../base/assert.ts'
 import type { CommitOutcome, ReplicatedLog } from '../replicated/replicated-log.ts'
 import type { VerifiedJoin } from '../replicated/transactional-appends.ts'
@@ -86,10 +86,11 @@ export type ProduceResult = ProduceRefused | ProduceAccepted
 export function onceSafe(
   log: ReplicatedLog,
   { end, voters }: ProduceAccepted,
-  settle: (outcome: CommitOutcome) => void,
+  settle: (outcome: CommitOutcome, token: number) => void,
+  token = 0,
 ): void {
-  if (voters === undefined) log.onceCommitted(end, settle)
-  else void log.whenHeld(end, voters).then(settle)
+  if (voters === undefined) log.onceCommitted(end, settle, token)
+  else void log.whenHeld(end, voters).then((outcome) => settle(outcome, token))
 }
 
 /** Producers retry after these errors, in the original order. */
@@ -134,18 +135,7 @@ function decide(target: ProduceTarget, request: ProduceRequest, nowMs: number): 
     )
   }
   if (request.records === null) return refused(ErrorCode.INVALID_RECORD, 'there is no record batch')
-  const { records, valid } = validatedOrRepaired(request.records, {
-    nowMs,
-    timestampType: config['message.timestamp.type'],
-    timestampBeforeMaxMs: config['message.timestamp.before.max.ms'],
-    timestampAfterMaxMs: config['message.timestamp.after.max.ms'],
-    batchBytesMax: Math.min(config['max.message.bytes'], BATCH_BYTES_MAX),
-    // What the topic takes as it is, it takes compressed too.
-    uncompressedBytesMax: Math.max(UNCOMPRESSED_BYTES_MAX, config['max.message.bytes']),
-    keyRequired: config['cleanup.policy'].includes('compact'),
-    zstdAllowed: request.zstdAllowed,
-    wideTimestampsAllowed: request.wideTimestampsAllowed,
-  })
+  const { records, valid } = validatedOrRepaired(request.records, rulesFor(config, request, nowMs))
   if (valid.kind === 'invalid') {
     const { message, recordErrors } = valid
     return { kind: 'refused', error: ErrorCode[valid.error], message, recordErrors }
@@ -156,6 +146,25 @@ function decide(target: ProduceTarget, request: ProduceRequest, nowMs: number): 
   const voters = request.acks === -1 ? votersBeyondMajority(target) : undefined
   const batch = { records: stored, valid, voters }
   return checkProducer(target, batch, request) ?? append(target, batch, nowMs)
+}
+
+function rulesFor(
+  config: TopicConfigs,
+  { zstdAllowed, wideTimestampsAllowed }: ProduceRequest,
+  nowMs: number,
+): ValidationRules {
+  return {
+    nowMs,
+    timestampType: config['message.timestamp.type'],
+    timestampBeforeMaxMs: config['message.timestamp.before.max.ms'],
+    timestampAfterMaxMs: config['message.timestamp.after.max.ms'],
+    batchBytesMax: Math.min(config['max.message.bytes'], BATCH_BYTES_MAX),
+    // A batch that the topic would accept uncompressed is also accepted compressed.
+    uncompressedBytesMax: Math.max(UNCOMPRESSED_BYTES_MAX, config['max.message.bytes']),
+    keyRequired: config['cleanup.policy'].includes('compact'),
+    zstdAllowed,
+    wideTimestampsAllowed,
+  }
 }
 
 /** As the topic wants it compressed (`compression.type`). */
@@ -196,6 +205,7 @@ interface NewBatch {
 
 /** What min.insync.replicas asks for, where that is more than a majority of either voter set. */
 function votersBeyondMajority({ log, config }: ProduceTarget): number | undefined {
+  if (config['min.insync.replicas'] === 1) return undefined
   const { nodes, sets } = log.voterSet
   for (const { length } of sets) {
     if (minInSyncOf(config, length) > majorityOf(length)) return minInSyncOf(config, nodes.length)

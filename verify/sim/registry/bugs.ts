@@ -1,6 +1,6 @@
 // Planted bugs of the schema registry and of schema id validation.
 
-import { SchemaIdChecks } from '../../../src/broker/handlers/produce-schema-ids.ts'
+import { SchemaIdChecks } from '../../../src/broker/produce/schema-ids.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
 import { RegistryShard } from '../../../src/registry/shard.ts'
 import { currentIdFloors } from '../../../src/registry/state/ids.ts'

@@ -1,0 +1,81 @@
+// What a Produce request may have to wait for before its batches are appended: partitions that are opening or loading their producer
+// state, the schema registry, and the transaction coordinator. The connection starts no later request meanwhile, so that a producer's
+// pipelined batches keep their order.
+
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { localWaitMs, withTimeout } from '../handlers/with-timeout.ts'
+import type { Services } from '../services.ts'
+import { isTransactionalBatch, ProduceJoins } from './joins.ts'
+import type { ProduceBatch } from './produce-batch.ts'
+import type { Prepared, ProduceOperation } from './produce-operation.ts'
+import { SchemaIdChecks, validatesSchemaIds } from './schema-ids.ts'
+
+/** Restored batches belong to no live transaction. */
+export const isTransactional = ({ isRestore, records }: ProduceBatch): boolean =>
+  !isRestore && isTransactionalBatch(records)
+
+export function needsPreparation(batch: ProduceBatch): boolean {
+  const { target } = batch
+  if (typeof target === 'number') return target === ErrorCode.NOT_LEADER_OR_FOLLOWER
+  return !target.producers.inStep || validatesSchemaIds(target.config) || isTransactional(batch)
+}
+
+/** Calls `append` with freshly resolved targets; synchronously if there is nothing to wait for. */
+export function prepare<Result>(
+  services: Services,
+  operation: ProduceOperation,
+  transactionalId: string,
+  append: (prepared: Prepared) => Result,
+): Result | Promise<Result> {
+  type Next = () => Result | Promise<Result>
+  const { batches, timeoutMs, context } = operation
+  const after = (awaited: Promise<unknown> | undefined, waitMs: number, next: Next) => {
+    if (awaited === undefined) return next()
+    return withTimeout(services.deadlines, waitMs, awaited, () => undefined).then(() => {
+      operation.resolve()
+      return next()
+    })
+  }
+  return after(whenLoaded(services, batches), timeoutMs, () => {
+    const checks = checkSchemaIds(services, batches)
+    return after(checks?.answered, localWaitMs(timeoutMs), () => {
+      const joins = new ProduceJoins(services.transactions, {
+        transactionalId,
+        version: context.version,
+      })
+      for (const { target, records, isRestore } of batches) {
+        if (typeof target === 'number' || isRestore) continue
+        if (isTransactionalBatch(records)) joins.begin(target, records)
+      }
+      return after(joins.answered, localWaitMs(timeoutMs), () => append({ joins, checks }))
+    })
+  })
+}
+
+function whenLoaded(
+  { controller, partitions }: Services,
+  batches: readonly ProduceBatch[],
+): Promise<unknown> | undefined {
+  const waits: Promise<void>[] = []
+  for (const { target, topic, topicId } of batches) {
+    if (target === ErrorCode.NOT_LEADER_OR_FOLLOWER) {
+      waits.push(partitions.whenOpen([controller.image.topicsById.get(topicId)?.name ?? topic]))
+    } else if (typeof target !== 'number' && !target.producers.inStep) {
+      waits.push(target.producers.settled())
+    }
+  }
+  return waits.length === 0 ? undefined : Promise.all(waits)
+}
+
+function checkSchemaIds(
+  { registry }: Services,
+  batches: readonly ProduceBatch[],
+): SchemaIdChecks | undefined {
+  let checks: SchemaIdChecks | undefined
+  for (const { target, records, isRestore } of batches) {
+    if (typeof target === 'number' || isRestore || !validatesSchemaIds(target.config)) continue
+    checks ??= new SchemaIdChecks(registry)
+    checks.begin(target, records)
+  }
+  return checks
+}

@@ -1,0 +1,105 @@
+// One partition of a Produce request, from its look-up to its result. The codec reads the partition's response from this object.
+
+import { SCHEMAS_TOPIC } from '../../controller/internal-topics.ts'
+import type { Partition } from '../../partition/partition.ts'
+import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
+import type { RequestOf } from '../../protocol/message.ts'
+import type { produce } from '../../protocol/messages/produce.ts'
+import { AclOperation } from '../../security/rights.ts'
+import type { KnownLeader } from '../cluster-view.ts'
+import type { RequestContext } from '../handler.ts'
+import { PartitionFinder } from '../handlers/find-partition.ts'
+import type { Services } from '../services.ts'
+
+type TopicData = RequestOf<typeof produce>['topicData'][number]
+type PartitionData = TopicData['partitionData'][number]
+
+export interface ProduceTopic {
+  readonly name: string
+  readonly topicId: string
+  readonly partitionResponses: readonly ProduceBatch[]
+}
+
+interface RecordError {
+  readonly batchIndex: number
+  readonly batchIndexErrorMessage: string | null
+}
+
+const ADMIN_CLIENT_ID = '__admin_client'
+const NO_RECORD_ERRORS: readonly RecordError[] = []
+
+export class ProduceBatch {
+  readonly topic: string
+  readonly topicId: string
+  readonly index: number
+  /** The offset at which a restore appends it; -1 for a producer's batch. */
+  readonly restoreAt: number
+  /** Null once it is appended or rejected, so that the request's frame can be freed before the commit. */
+  records: Uint8Array | null
+  /** As `resolveTargets` last found it. */
+  target: Partition | ErrorCode = ErrorCode.UNKNOWN_SERVER_ERROR
+
+  /** REQUEST_TIMED_OUT until the outcome is known (law R9). */
+  errorCode: ErrorCode = ErrorCode.REQUEST_TIMED_OUT
+  errorMessage: string | null = null
+  recordErrors = NO_RECORD_ERRORS
+  baseOffset = -1
+  logAppendTimeMs = -1
+  logStartOffset = -1
+  currentLeader?: KnownLeader
+  /** Only sent to a restore. */
+  logEnd?: number
+
+  /** Takes the records out of `data`, which the dispatcher keeps until the response. */
+  constructor(
+    { name, topicId }: TopicData,
+    data: { -readonly [K in keyof PartitionData]: PartitionData[K] },
+  ) {
+    this.topic = name
+    this.topicId = topicId
+    this.index = data.index
+    this.restoreAt = data.restoreAt
+    this.records = data.records
+    data.records = null
+  }
+
+  get isRestore(): boolean {
+    return this.restoreAt >= 0
+  }
+
+  fail(error: ErrorCode, message: string | null = null): void {
+    this.errorCode = error
+    this.errorMessage = message ?? errorMessage(error)
+    this.baseOffset = -1
+    this.logAppendTimeMs = -1
+    this.logStartOffset = -1
+  }
+}
+
+export function produceTopicOf(topic: TopicData): ProduceTopic {
+  const partitionResponses = topic.partitionData.map((data) => new ProduceBatch(topic, data))
+  return { name: topic.name, topicId: topic.topicId, partitionResponses }
+}
+
+/** Looks up and authorizes each topic once. To be repeated after any wait, because the metadata may have changed. */
+export function resolveTargets(
+  services: Services,
+  context: RequestContext,
+  topics: readonly ProduceTopic[],
+): void {
+  const finder = new PartitionFinder(services, context, AclOperation.write)
+  for (const { partitionResponses } of topics) {
+    let isInternal: boolean | undefined
+    for (const batch of partitionResponses) {
+      const target = finder.find(batch)
+      batch.target = target
+      if (typeof target === 'number') continue
+      isInternal ??= services.controller.image.topicsById.get(target.topicId)?.isInternal === true
+      if (!isInternal) continue
+      // A record in the registry's topic would bypass the ACLs of subjects, and could give an id to a second schema.
+      const isAllowed =
+        target.topic === SCHEMAS_TOPIC ? batch.isRestore : context.clientId === ADMIN_CLIENT_ID
+      if (!isAllowed) batch.target = ErrorCode.INVALID_TOPIC_EXCEPTION
+    }
+  }
+}

@@ -1,0 +1,241 @@
+// Appends the batches of one Produce request and waits for their commits, with one callback and one deadline for all of them. The logs
+// reference the operation until the commits resolve, possibly long after the response, so it keeps none of the appended bytes.
+
+import { minInSyncOf } from '../../base/config/topic-configs.ts'
+import { Level } from '../../base/format-level.ts'
+import { levelOf } from '../../controller/metadata-image.ts'
+import { commitErrorCode } from '../../partition/errors.ts'
+import type { Partition } from '../../partition/partition.ts'
+import { onceSafe, type ProduceResult } from '../../partition/produce.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
+import type { produce } from '../../protocol/messages/produce.ts'
+import type { CommitOutcome } from '../../replicated/replicated-log.ts'
+import { allowsOnCluster } from '../../security/authorizer.ts'
+import { AclOperation } from '../../security/rights.ts'
+import type { Deadline } from '../deadlines.ts'
+import { CLOSE_CONNECTION, NO_REPLY, type Outcome, type RequestContext } from '../handler.ts'
+import { CurrentLeaders } from '../handlers/current-leaders.ts'
+import type { ProduceHolds } from '../handlers/produce-holds.ts'
+import { localWaitMs } from '../handlers/with-timeout.ts'
+import type { Services } from '../services.ts'
+import { IMPLICIT_JOIN_SINCE, type ProduceJoins } from './joins.ts'
+import {
+  type ProduceBatch,
+  type ProduceTopic,
+  produceTopicOf,
+  resolveTargets,
+} from './produce-batch.ts'
+import { type SchemaIdChecks, schemaIdRefusal } from './schema-ids.ts'
+
+type Response = ResponseInputOf<typeof produce>
+
+/** Shared by all operations of a node. */
+export interface ProduceServices {
+  readonly services: Services
+  readonly holds: ProduceHolds
+  /** Calls `respond` once the log has ended its step. */
+  readonly respondSoon: (operation: ProduceOperation) => void
+}
+
+/** What was determined for the batches before they are appended. */
+export interface Prepared {
+  readonly joins?: ProduceJoins | undefined
+  readonly checks?: SchemaIdChecks | undefined
+}
+
+const ZSTD_SINCE = 7
+const CURRENT_LEADER_SINCE = 10
+/** The default `request.timeout.ms` of Kafka's clients. */
+const TIMEOUT_MS_MAX = 30_000
+
+export class ProduceOperation {
+  readonly context: RequestContext
+  readonly acks: number
+  readonly timeoutMs: number
+  /** Of all topics, in the order of the request. */
+  readonly batches: readonly ProduceBatch[]
+  readonly #topics: readonly ProduceTopic[]
+  readonly #shared: ProduceServices
+  #prepared: Prepared | undefined
+  #wideTimestampsAllowed = false
+  /** Batches that are held or not yet committed. */
+  #pendingCount = 0
+  #hasTimedOut = false
+  /** Kafka would wait for followers too, and so apply the request's timeout. */
+  #awaitsFollowers = false
+  #complete: ((outcome: Outcome<Response>) => void) | undefined
+  #deadline: Deadline | undefined
+  #leaders: CurrentLeaders | undefined
+  #firstRejected: ProduceBatch | undefined
+
+  constructor(
+    shared: ProduceServices,
+    context: RequestContext,
+    request: RequestOf<typeof produce>,
+  ) {
+    const topics = request.topicData.map(produceTopicOf)
+    this.context = context
+    this.acks = request.acks
+    this.timeoutMs = Math.min(Math.max(0, request.timeoutMs), TIMEOUT_MS_MAX)
+    this.batches = topics.length === 1 ? topics[0]!.partitionResponses : topics.flatMap(batchesOf)
+    this.#topics = topics
+    this.#shared = shared
+  }
+
+  get isSettled(): boolean {
+    return this.#pendingCount === 0
+  }
+
+  get firstRejected(): ProduceBatch | undefined {
+    return this.#firstRejected
+  }
+
+  resolve(): void {
+    resolveTargets(this.#shared.services, this.context, this.#topics)
+  }
+
+  /** Must follow `resolve` without a wait in between. */
+  append(prepared?: Prepared): void {
+    const { services, holds } = this.#shared
+    this.#prepared = prepared
+    this.#wideTimestampsAllowed = levelOf(services.controller.image) >= Level.WIDE_TIMESTAMPS
+    for (let i = 0; i < this.batches.length; i++) {
+      const batch = this.batches[i]!
+      const { target, records } = batch
+      batch.records = null
+      if (typeof target === 'number') this.#reject(batch, target)
+      else if (batch.isRestore) this.#restore(i, target, records)
+      else if (holds.mustHold(target)) this.#hold(i, target, records)
+      else this.#produce(i, target, records)
+    }
+  }
+
+  /** Calls back when every batch is settled, or the request has timed out. */
+  onceCompleted(complete: (outcome: Outcome<Response>) => void): void {
+    this.#complete = complete
+    // A request that had to wait is accepted a moment after its append.
+    if (this.isSettled) return this.#shared.respondSoon(this)
+    // Without a response nobody waits; the request stays in flight until its batches are committed.
+    if (this.acks === 0) return
+    const waitMs = this.#awaitsFollowers ? this.timeoutMs : localWaitMs(this.timeoutMs)
+    this.#deadline = this.#shared.services.deadlines.after(waitMs, () => this.#timeOut())
+  }
+
+  respond(): void {
+    const complete = this.#complete
+    this.#complete = undefined
+    complete?.(this.outcome())
+  }
+
+  /** A producer with acks=0 learns of an error by losing its connection. */
+  outcome(): Outcome<Response> {
+    if (this.acks === 0) return this.#firstRejected === undefined ? NO_REPLY : CLOSE_CONNECTION
+    const nodeEndpoints = this.#leaders?.endpoints ?? []
+    return { responses: this.#topics, throttleTimeMs: 0, nodeEndpoints }
+  }
+
+  #produce(i: number, partition: Partition, records: Uint8Array | null): void {
+    const { version } = this.context
+    const result =
+      schemaIdRefusal(partition, records, this.#prepared?.checks) ??
+      partition.produce({
+        records,
+        join: this.#prepared?.joins?.of(partition),
+        hasEpochPerTransaction: version >= IMPLICIT_JOIN_SINCE,
+        acks: this.acks,
+        inSyncReplicas: this.#inSyncCount(partition),
+        zstdAllowed: version >= ZSTD_SINCE,
+        wideTimestampsAllowed: this.#wideTimestampsAllowed,
+      })
+    this.#track(i, partition, result)
+  }
+
+  /** A restore may write anything that a log can hold, so it needs the ALTER operation on the cluster. */
+  #restore(i: number, partition: Partition, records: Uint8Array | null): void {
+    const batch = this.batches[i]!
+    if (!allowsOnCluster(this.#shared.services.authorizer, this.context, AclOperation.alter)) {
+      return this.#reject(batch, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+    }
+    this.#track(i, partition, partition.restore({ records, at: batch.restoreAt }))
+    if (partition.isLeader) batch.logEnd = partition.log.logEnd.offset
+  }
+
+  /** The batch is appended even after a timeout, so that the producer's later batches cannot overtake it. */
+  #hold(i: number, partition: Partition, records: Uint8Array | null): void {
+    if (this.acks === -1) this.#awaitsFollowers = true
+    this.#pendingCount++
+    this.#shared.holds.hold(partition, () => {
+      try {
+        this.#produce(i, partition, records)
+      } finally {
+        this.#countDown()
+      }
+    })
+  }
+
+  #track(i: number, { log }: Partition, result: ProduceResult): void {
+    if (this.#hasTimedOut) return
+    const batch = this.batches[i]!
+    if (result.kind === 'refused') {
+      batch.recordErrors = result.recordErrors.map(({ index, message }) => ({
+        batchIndex: index,
+        batchIndexErrorMessage: message,
+      }))
+      return this.#reject(batch, result.error, result.message)
+    }
+    batch.baseOffset = result.baseOffset ?? -1
+    batch.logAppendTimeMs = result.logAppendTimeMs
+    batch.logStartOffset = log.logStart
+    this.#awaitsFollowers ||= this.acks === -1 && log.voters.length > 1
+    this.#pendingCount++
+    onceSafe(log, result, this.#settle, i)
+  }
+
+  /** A leader is in sync with itself, so the ISR is only counted if more replicas are required. */
+  #inSyncCount(partition: Partition): number {
+    const isChecked =
+      this.acks === -1 && minInSyncOf(partition.config, partition.log.voters.length) > 1
+    return isChecked ? this.#shared.services.cluster.inSyncCount(partition) : 1
+  }
+
+  #reject(batch: ProduceBatch, error: ErrorCode, message: string | null = null): void {
+    batch.fail(error, message)
+    this.#firstRejected ??= batch
+    if (
+      error === ErrorCode.NOT_LEADER_OR_FOLLOWER &&
+      this.context.version >= CURRENT_LEADER_SINCE
+    ) {
+      this.#leaders ??= new CurrentLeaders(this.#shared.services.cluster, this.context)
+      batch.currentLeader = this.#leaders.findOther(batch)
+    }
+  }
+
+  /** Called from within the log. */
+  readonly #settle = (outcome: CommitOutcome, i: number): void => {
+    if (this.#hasTimedOut) return
+    const batch = this.batches[i]!
+    const error = commitErrorCode(outcome)
+    if (error !== ErrorCode.NONE) batch.fail(error)
+    // Clients treat this as success without an offset.
+    else if (batch.baseOffset < 0) batch.errorCode = ErrorCode.DUPLICATE_SEQUENCE_NUMBER
+    else batch.errorCode = ErrorCode.NONE
+    this.#countDown()
+  }
+
+  #countDown(): void {
+    if (--this.#pendingCount > 0 || this.#complete === undefined) return
+    if (this.#deadline !== undefined) this.#shared.services.deadlines.cancel(this.#deadline)
+    this.#shared.respondSoon(this)
+  }
+
+  #timeOut(): void {
+    this.#hasTimedOut = true
+    for (const batch of this.batches) {
+      if (batch.errorCode === ErrorCode.REQUEST_TIMED_OUT) batch.fail(batch.errorCode)
+    }
+    this.#shared.respondSoon(this)
+  }
+}
+
+const batchesOf = (topic: ProduceTopic): readonly ProduceBatch[] => topic.partitionResponses
