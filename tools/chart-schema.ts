@@ -4,16 +4,19 @@
 import { encryptionConfigs } from '../src/base/config/encryption-configs.ts'
 import type { AnyConfigDefinition } from '../src/base/config/definition.ts'
 import { environmentName, settings } from '../src/cli/options.ts'
+import { MEMBERS_MAX } from '../src/controller/members/member-image.ts'
 
 /** Settings that the chart gives by itself, and which value of it stands for them. */
 const ofTheChart: Readonly<Record<string, string>> = {
   'advertised.listeners': 'given by the value outside',
+  'advertised.raft': 'given by the chart',
   'broker.rack': 'given by the value racks',
   'chronik.s3.credentials.file': 'given by the value objectStoreSecret',
   'cluster.secret.file': 'given by the value secrets',
   'first.user.file': 'given by the value secrets',
   http: 'given by the chart',
   'http.token.file': 'given by the value secrets',
+  join: 'given by the value nodes',
   'listener.security.protocol.map': 'given by the value access',
   listeners: 'given by the value outside',
   'log.dirs': 'given by the value storage',
@@ -64,7 +67,7 @@ export function chartSchemaText(): string {
     $schema: 'http://json-schema.org/draft-07/schema#',
     ...exactly(
       {
-        nodes: oneOf(1, 3, 5, 7),
+        nodes: { ...whole, minimum: 1, maximum: MEMBERS_MAX },
         access: oneOf('secured', 'open'),
         image: exactly({
           repository: matching('.'),
@@ -90,7 +93,7 @@ export function chartSchemaText(): string {
           sources: { type: 'array', items: matching('/[0-9]+$') },
           externalTrafficPolicy: matching('^(Cluster|Local)?$'),
           annotations: textMap,
-        }),
+        }, { loadBalancers: { ...whole, minimum: 0, maximum: MEMBERS_MAX } }),
         spread: exactly(
           {
             machines: oneOf('required', 'preferred'),
@@ -131,7 +134,7 @@ export function chartSchemaText(): string {
         // Helm gives it to every chart that is part of another.
         global: map,
       },
-      { openshift: isOn },
+      { openshift: isOn, founders: oneOf(0, 1, 3, 5, 7) },
     ),
   }
   return `${JSON.stringify(schema, undefined, 2)}\n`

@@ -1,5 +1,8 @@
-# The number of Chronik nodes: 1, 3, 5 or 7. It can't be changed after installation.
+# The number of Chronik pods: 1, or 3 to 64. Raising it restarts no pod. Before you lower it, remove the nodes (docs/kubernetes.md).
 nodes: 3
+# The number of pods that founded the cluster, which never changes. 0: the chart looks it up, or derives it from `nodes` for a new cluster.
+# Argo CD and `helm template` can't look it up: set it before you change `nodes`.
+founders: 0
 
 # secured: TLS everywhere, SASL authentication and ACLs (docs/security.md).
 # open: anyone who can reach a port of the cluster can read, write and delete everything.
@@ -58,6 +61,8 @@ outside:
   # The host name or IP address that each node advertises, in order. For load balancers, install first and then look up their addresses.
   # For node ports one entry is enough; without any, each node advertises the address of its machine.
   hosts: []
+  # Creates this many load balancers if it exceeds `nodes`, so that you know the addresses of new nodes before you add them.
+  loadBalancers: 0
   # The port of the load balancers.
   port: 9094
   # The node port of node 0, which must end in 0. The other nodes get the following ports.

@@ -3,12 +3,16 @@
 {{- if not (regexMatch "^[a-z]([a-z0-9-]{0,45}[a-z0-9])?$" .Release.Name) -}}
 {{- fail (printf "The release name %s is also used for Services: use at most 47 lowercase letters, digits and hyphens, starting with a letter." .Release.Name) -}}
 {{- end -}}
+{{- include "chronik.checkScaling" . -}}
 {{- $hosts := len (.Values.outside.hosts | default list) -}}
 {{- $nodes := int .Values.nodes -}}
-{{- if and $hosts (ne $hosts $nodes) (not (and (eq $hosts 1) (eq .Values.outside.type "NodePort"))) -}}
-{{- fail (printf "outside.hosts: there are %d nodes, and %d hosts." $nodes $hosts) -}}
+{{- if and $hosts (lt $hosts $nodes) (eq .Values.outside.type "LoadBalancer") -}}
+{{- fail (printf "outside.hosts: there are %d nodes, and %d hosts. To create the load balancers before their nodes, first upgrade with outside.loadBalancers=%d and the old value of nodes." $nodes $hosts $nodes) -}}
 {{- end -}}
-{{- if and .Values.racks (ne (len .Values.racks) $nodes) -}}
+{{- if and (eq .Values.outside.type "NodePort") (gt $nodes 10) -}}
+{{- fail "outside.type: node ports allow at most ten nodes, because a port ends in the number of its pod. Use LoadBalancer." -}}
+{{- end -}}
+{{- if and .Values.racks (lt (len .Values.racks) $nodes) -}}
 {{- fail (printf "racks: there are %d nodes, and %d racks." $nodes (len .Values.racks)) -}}
 {{- end -}}
 {{- if and (eq .Values.certificates.from "secret") (not .Values.certificates.secret) -}}
@@ -29,10 +33,6 @@
 {{- fail "serviceAccount.annotations apply only to the service account that the chart creates. Leave serviceAccount.name empty, or annotate the existing account yourself." -}}
 {{- end -}}
 {{- $present := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name -}}
-{{- $noted := dig "metadata" "annotations" "chronik/nodes" "" $present -}}
-{{- if and $noted (ne $noted (toString $nodes)) -}}
-{{- fail (printf "nodes: the cluster was formed with %s nodes, and none can be added or removed. To have %d, install another release, and copy the data with \"chronik backup\" and \"chronik restore\"." $noted $nodes) -}}
-{{- end -}}
 {{- $size := dig "metadata" "annotations" "chronik/storage-size" "" $present -}}
 {{- if and $size (ne $size (toString .Values.storage.size)) -}}
 {{- fail (printf "storage.size: Kubernetes does not change the claims of a StatefulSet. Enlarge each yourself, from data-%s-0 on:\n  kubectl patch pvc -n %s data-%s-0 -p '{\"spec\":{\"resources\":{\"requests\":{\"storage\":\"%s\"}}}}'\nThen delete the StatefulSet in the way that leaves its pods running, and repeat this command:\n  kubectl delete statefulset -n %s %s --cascade=orphan" .Release.Name .Release.Namespace .Release.Name .Values.storage.size .Release.Namespace .Release.Name) -}}
@@ -47,10 +47,10 @@
 
 {{/*
 Secrets are made once, and looked up afterwards. A rendering that can't ask the cluster would make others each time, and the nodes would
-refuse each other. Even an empty list of objects is an answer, and no answer is empty.
+refuse each other.
 */}}
 {{- define "chronik.checkSecrets" -}}
-{{- if not (lookup "apps/v1" "StatefulSet" .Release.Namespace "") -}}
+{{- if not (include "chronik.canLookUp" .) -}}
 {{- fail (printf "secrets: this rendering can't see what the cluster has (as with \"helm template\", \"--dry-run\" or Argo CD), so it would make other secrets each time, and the nodes would refuse each other. Make them once, with your values:\n  helm template %s CHART -n %s --dry-run=server --set secrets=helm -s templates/secrets.yaml | kubectl apply -n %s -f -\nThen set secrets=existing. To only look, give that or --dry-run=server." .Release.Name .Release.Namespace .Release.Namespace) -}}
 {{- end -}}
 {{- $way := "." -}}
@@ -59,7 +59,8 @@ refuse each other. Even an empty list of objects is an answer, and no answer is 
 {{- end -}}
 {{- $nodes := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name -}}
 {{- $secrets := lookup "v1" "Secret" .Release.Namespace (printf "%s-secrets" .Release.Name) -}}
-{{- if and (dig "status" "replicas" 0 $nodes) (not $secrets) -}}
+{{- $isMounted := contains (printf "%s-secrets" .Release.Name | quote) (dig "spec" "template" "spec" "volumes" (list) $nodes | toJson) -}}
+{{- if and (dig "status" "replicas" 0 $nodes) $isMounted (not $secrets) -}}
 {{- fail (printf "The Secret %s-secrets is gone. The nodes still know what was in it, and would refuse those with another. Bring it back%s" .Release.Name $way) -}}
 {{- end -}}
 {{- if and (include "chronik.isSecured" .) (eq .Values.certificates.from "helm") -}}

@@ -34,22 +34,19 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{ toJson $hosts }}
 {{- end }}
 
-{{- define "chronik.peers" -}}
-{{- $peers := list -}}
-{{- range $node, $host := include "chronik.hosts" . | fromJsonArray -}}
-{{- $peers = append $peers (printf "%d@%s:9192" $node $host) -}}
-{{- end -}}
-{{ join "," $peers }}
-{{- end }}
-
 {{/* Empty or "yes". */}}
 {{- define "chronik.isSecured" -}}
 {{ if eq .Values.access "secured" }}yes{{ end }}
 {{- end }}
 
-{{/* Whether clients outside have a listener: load balancers get their addresses first. */}}
+{{/* Whether the nodes advertise load balancers, which get their addresses first. */}}
+{{- define "chronik.hasLoadBalancers" -}}
+{{ if and (eq .Values.outside.type "LoadBalancer") .Values.outside.hosts }}yes{{ end }}
+{{- end }}
+
+{{/* Whether clients outside have a listener. */}}
 {{- define "chronik.isOutside" -}}
-{{ if or (eq .Values.outside.type "NodePort") (and (eq .Values.outside.type "LoadBalancer") .Values.outside.hosts) }}yes{{ end }}
+{{ if or (eq .Values.outside.type "NodePort") (include "chronik.hasLoadBalancers" .) }}yes{{ end }}
 {{- end }}
 
 {{- define "chronik.certificateSecret" -}}
@@ -83,7 +80,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{/* The settings that all nodes have: those of this chart, and those of `config`, which win. */}}
 {{- define "chronik.settings" -}}
 {{- $settings := dict "http.api" "all" -}}
-{{- if gt (int .Values.nodes) 1 -}}
+{{- if include "chronik.isScalable" . -}}
 {{- $_ := set $settings "min.insync.replicas" 2 -}}
 {{- /* Long enough for a machine that is drained at the same time, or comes back. */}}
 {{- $_ := set $settings "chronik.stop.wait.ms" 300000 -}}
@@ -94,9 +91,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- $_ := set $settings "http.encryption" "required" -}}
 {{- $_ := set $settings "ssl.keystore.location" "/etc/chronik/certificate/tls.crt" -}}
 {{- $_ := set $settings "chronik.ssl.key.location" "/etc/chronik/certificate/tls.key" -}}
-{{- if gt (int .Values.nodes) 1 -}}
 {{- $_ := set $settings "chronik.cluster.encryption" "required" -}}
-{{- end -}}
 {{- end -}}
 {{- if .Values.objectStoreSecret -}}
 {{- $_ := set $settings "chronik.s3.credentials.file" "/etc/chronik/object-store/credentials" -}}
@@ -125,18 +120,19 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- end }}
 
 {{/*
-The scheduler ignores all soft spread constraints on a machine that lacks the label of one of them, as machines without a zone do. So
-preferred machines are also an anti-affinity, which needs no zone. It is added to the value `affinity`.
+Adds `spread.machines` to the value `affinity`. A spread constraint is not enough: a hard one needs the number of nodes, and the scheduler
+ignores all soft ones on a machine that lacks the label of one of them, as machines without a zone do.
 */}}
 {{- define "chronik.affinity" -}}
 {{- $affinity := deepCopy (.Values.affinity | default dict) -}}
-{{- if eq .Values.spread.machines "preferred" -}}
-{{- $key := "preferredDuringSchedulingIgnoredDuringExecution" -}}
 {{- $anti := get $affinity "podAntiAffinity" | default dict -}}
+{{- $key := printf "%sDuringSchedulingIgnoredDuringExecution" .Values.spread.machines -}}
 {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "chronik.selector" . | fromYaml)) -}}
-{{- $_ := set $anti $key (append (get $anti $key | default list) (dict "weight" 100 "podAffinityTerm" $term)) -}}
-{{- $_ := set $affinity "podAntiAffinity" $anti -}}
+{{- if eq .Values.spread.machines "preferred" -}}
+{{- $term = dict "weight" 100 "podAffinityTerm" $term -}}
 {{- end -}}
+{{- $_ := set $anti $key (append (get $anti $key | default list) $term) -}}
+{{- $_ := set $affinity "podAntiAffinity" $anti -}}
 {{ toYaml $affinity }}
 {{- end }}
 
@@ -150,9 +146,11 @@ preferred machines are also an anti-affinity, which needs no zone. It is added t
 {{- define "chronik.commandVariables" -}}
 - name: CHRONIK_BOOTSTRAP
   value: {{ include "chronik.service" . }}:9092
-{{- $scheme := ternary "https://" "http://" (eq .Values.access "secured") }}
 - name: CHRONIK_CLUSTER_HTTP
-  value: {{ $scheme }}{{ join (printf ":6092,%s" $scheme) (prepend (include "chronik.hosts" . | fromJsonArray) "127.0.0.1") }}:6092
+  valueFrom:
+    configMapKeyRef:
+      name: {{ .Release.Name }}-nodes
+      key: http
 {{- if include "chronik.isSecured" . }}
 - name: CHRONIK_COMMAND_CONFIG
   value: /etc/chronik/secrets/admin.properties
@@ -191,7 +189,7 @@ preferred machines are also an anti-affinity, which needs no zone. It is added t
 {{- end }}
 
 {{- define "chronik.secretMounts" -}}
-{{- if or (include "chronik.isSecured" .) (gt (int .Values.nodes) 1) }}
+{{- if include "chronik.isScalable" . }}
 - name: secrets
   mountPath: /etc/chronik/secrets
 {{- end }}
@@ -206,7 +204,7 @@ preferred machines are also an anti-affinity, which needs no zone. It is added t
 {{- end }}
 
 {{- define "chronik.secretVolumes" -}}
-{{- if or (include "chronik.isSecured" .) (gt (int .Values.nodes) 1) }}
+{{- if include "chronik.isScalable" . }}
 - name: secrets
   secret:
     secretName: {{ .Release.Name }}-secrets

@@ -1,4 +1,5 @@
-{{- with .Values.lostDirectories }}
+{{- /* A single node has no other node to recover from. */}}
+{{- with and (gt (int .Values.nodes) 1) .Values.lostDirectories }}
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -10,7 +10,7 @@ sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule require
 {{- $made := (lookup "v1" "Secret" .Release.Namespace $name).data | default dict }}
 {{- /* What is there stays part of the release while access is open: the cluster goes on knowing the administrator by this password, and
 Helm 3 takes nothing up again when it goes back to an older revision. */}}
-{{- if and (eq .Values.secrets "helm") (or $secured (gt (int .Values.nodes) 1) $made) }}
+{{- if and (eq .Values.secrets "helm") (include "chronik.isScalable" .) }}
 {{- include "chronik.checkSecrets" . }}
 {{- $password := randAlphaNum 40 }}
 # What all nodes share. All Secrets stay when the release is uninstalled, as the disks do.

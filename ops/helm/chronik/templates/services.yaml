@@ -34,10 +34,8 @@ spec:
   ports:
     - name: kafka
       port: 9092
-    {{- if gt (int $.Values.nodes) 1 }}
     - name: raft
       port: 9192
-    {{- end }}
     - name: http
       port: 6092
 {{- end }}
@@ -56,9 +54,10 @@ spec:
     - name: http
       port: 6092
 {{- if ne .Values.outside.type "none" }}
-{{- range $node := until (int .Values.nodes) }}
+{{- $isBalanced := eq .Values.outside.type "LoadBalancer" }}
+{{- range $node := until (int (max .Values.nodes (ternary .Values.outside.loadBalancers 0 $isBalanced))) }}
 {{- $host := "" }}
-{{- if and (eq $.Values.outside.type "LoadBalancer") $.Values.outside.hosts }}
+{{- if and $isBalanced (lt $node (len ($.Values.outside.hosts | default list))) }}
 {{- $host = index $.Values.outside.hosts $node }}
 {{- end }}
 ---
@@ -80,7 +79,7 @@ spec:
   {{- with $.Values.outside.externalTrafficPolicy }}
   externalTrafficPolicy: {{ . }}
   {{- end }}
-  {{- if eq $.Values.outside.type "LoadBalancer" }}
+  {{- if $isBalanced }}
   {{- with $.Values.outside.sources }}
   loadBalancerSourceRanges: {{- toYaml . | nindent 4 }}
   {{- end }}

@@ -1,38 +1,25 @@
 {{- include "chronik.checks" . }}
-{{- $nodes := int .Values.nodes }}
+{{- $scalable := include "chronik.isScalable" . }}
 {{- $secured := include "chronik.isSecured" . }}
 {{- $outside := include "chronik.isOutside" . }}
 {{- $everywhere := include "chronik.everywhere" . }}
-{{- $hosts := include "chronik.hosts" . | fromJsonArray }}
 {{- $settings := include "chronik.settings" . | fromJson }}
-{{- $inside := printf "INSIDE://$(POD_NAME).%s:9092" (include "chronik.domain" .) }}
-{{- /* What differs from node to node, and does not follow from its number: a file for each, among the annotations. */}}
-{{- $own := dict }}
-{{- range $node, $host := $hosts }}
-{{- $lines := list }}
-{{- with $.Values.racks }}
-{{- $lines = append $lines (printf "broker.rack = %s" (index . $node | toJson)) }}
-{{- end }}
-{{- if and $outside (eq $.Values.outside.type "LoadBalancer") }}
-{{- $address := printf "OUTSIDE://%s:%d" (index $.Values.outside.hosts $node) (int $.Values.outside.port) }}
-{{- $lines = append $lines (printf "advertised.listeners = %s" (list (printf "INSIDE://%s:9092" $host) $address | toJson)) }}
-{{- end }}
-{{- if $lines }}
-{{- $_ := set $own (printf "node-%d.toml" $node) (join "\n" $lines) }}
-{{- end }}
-{{- end }}
+{{- $host := printf "$(POD_NAME).%s" (include "chronik.domain" .) }}
+{{- $hasLoadBalancers := include "chronik.hasLoadBalancers" . }}
+{{- $hasFile := or .Values.racks $hasLoadBalancers }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ .Release.Name }}
   labels: {{- include "chronik.labels" . | nindent 4 }}
   annotations:
-    chronik/nodes: {{ $nodes | quote }}
+    chronik/nodes: {{ include "chronik.founders" . | quote }}
+    chronik/scalable: {{ quote $scalable }}
     chronik/storage-size: {{ .Values.storage.size | quote }}
 spec:
-  replicas: {{ $nodes }}
+  replicas: {{ .Values.nodes }}
   serviceName: {{ .Release.Name }}-nodes
-  # The cluster forms only when all nodes are there, and a pod of a version that never becomes ready gives way to the next one.
+  # The cluster forms only when all founders run, and a pod of a version that never becomes ready gives way to the next one.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{- include "chronik.selector" . | nindent 6 }}
@@ -45,7 +32,10 @@ spec:
       annotations:
         # A cluster that grows and shrinks by itself may take the machine: there is nothing in the volume tmp to keep.
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: tmp
-        {{- with mergeOverwrite (dict) (.Values.podAnnotations | default dict) $own }}
+        {{- if $hasFile }}
+        chronik/node-files: {{ include "chronik.nodeFilesChecksum" . | quote }}
+        {{- end }}
+        {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
     spec:
@@ -67,15 +57,10 @@ spec:
       {{- with .Values.tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with include "chronik.affinity" . | fromYaml }}
-      affinity: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      affinity: {{- include "chronik.affinity" . | nindent 8 }}
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
-          {{- if eq .Values.spread.machines "required" }}
-          minDomains: {{ $nodes }}
-          {{- end }}
           whenUnsatisfiable: {{ include "chronik.spread" .Values.spread.machines }}
           labelSelector:
             matchLabels: {{- include "chronik.selector" . | nindent 14 }}
@@ -83,7 +68,7 @@ spec:
           maxSkew: 1
           {{- if eq .Values.spread.zones "required" }}
           # Without it, the constraint counts only the zones that have machines at the moment, and one zone satisfies it.
-          minDomains: {{ min $nodes (.Values.spread.minZones | default 3) }}
+          minDomains: {{ .Values.spread.minZones | default 3 }}
           {{- end }}
           whenUnsatisfiable: {{ include "chronik.spread" .Values.spread.zones }}
           labelSelector:
@@ -92,31 +77,33 @@ spec:
         - name: chronik
           image: {{ include "chronik.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          # All settings are here, and not in a ConfigMap: so a pod that starts again in the middle of a rollout still has those of its own
+          # The configs are here, and not in a ConfigMap: so a pod that starts again in the middle of a rollout still has those of its own
           # version, and a rollback brings the old ones back.
           args:
             - start
-            - --node-id=$(POD_INDEX)
             - --data-dir=/var/lib/chronik
+            {{- if not $hasLoadBalancers }}
             - --kafka=INSIDE://{{ $everywhere }}:9092
+            - --advertised-kafka=INSIDE://{{ $host }}:9092
             {{- if $outside }}
             - --kafka=OUTSIDE://{{ $everywhere }}:9094
-            {{- end }}
-            {{- if not (and $outside (eq .Values.outside.type "LoadBalancer")) }}
-            - --advertised-kafka={{ $inside }}
-            {{- if $outside }}
-            # The last digit is the number of the node.
+            # The last digit is the number of the pod.
             - --advertised-kafka=OUTSIDE://{{ first (.Values.outside.hosts | default list) | default (ternary "[$(MACHINE)]" "$(MACHINE)" .Values.ipv6) }}:{{ div .Values.outside.nodePort 10 }}$(POD_INDEX)
             {{- end }}
             {{- end }}
-            {{- if $own }}
+            {{- if $hasFile }}
             - --config=/etc/chronik/own/node-$(POD_INDEX).toml
             {{- end }}
             - --http={{ $everywhere }}:6092
-            {{- if gt $nodes 1 }}
+            {{- if $scalable }}
             - --raft={{ $everywhere }}:9192
-            - --peers={{ include "chronik.peers" . }}
+            # A pod whose address is in --peers is that founder. Any other pod joins, and the cluster assigns its node id.
+            - --advertised-raft={{ $host }}:9192
+            - --peers=$(FOUNDERS)
+            - --join=$(MEMBERS)
             - --cluster-secret-file=/etc/chronik/secrets/cluster-secret
+            {{- else }}
+            - --node-id=$(POD_INDEX)
             {{- end }}
             {{- if $secured }}
             - --first-user-file=/etc/chronik/secrets/first-user
@@ -149,7 +136,17 @@ spec:
                 fieldRef:
                   fieldPath: metadata.labels['topology.kubernetes.io/zone']
             {{- end }}
-            {{- if gt $nodes 1 }}
+            {{- if $scalable }}
+            - name: FOUNDERS
+              valueFrom:
+                configMapKeyRef:
+                  name: {{ .Release.Name }}-founders
+                  key: peers
+            - name: MEMBERS
+              valueFrom:
+                configMapKeyRef:
+                  name: {{ .Release.Name }}-nodes
+                  key: join
             # Read when the container starts, so a node that waits for it takes it, and no other is restarted.
             - name: CHRONIK_LOST_DIRECTORY
               valueFrom:
@@ -200,7 +197,7 @@ spec:
             {{- with include "chronik.secretMounts" . | trim }}
             {{- nindent 12 . }}
             {{- end }}
-            {{- if $own }}
+            {{- if $hasFile }}
             - name: own
               mountPath: /etc/chronik/own
             {{- end }}
@@ -213,15 +210,10 @@ spec:
         {{- with include "chronik.secretVolumes" . | trim }}
         {{- nindent 8 . }}
         {{- end }}
-        {{- if $own }}
+        {{- if $hasFile }}
         - name: own
-          downwardAPI:
-            items:
-              {{- range $file, $_ := $own }}
-              - path: {{ $file }}
-                fieldRef:
-                  fieldPath: metadata.annotations['{{ $file }}']
-              {{- end }}
+          configMap:
+            name: {{ .Release.Name }}-nodes
         {{- end }}
         {{- with .Values.volumes }}
         {{- toYaml . | nindent 8 }}
