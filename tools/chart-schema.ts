@@ -25,6 +25,7 @@ const ofTheChart: Readonly<Record<string, string>> = {
   peers: 'given by the value nodes',
   'port.base': 'given by the chart',
   raft: 'given by the chart',
+  shards: 'given by the value shards',
 }
 
 type Schema = Readonly<Record<string, unknown>>
@@ -62,12 +63,14 @@ function mayBeEmpty({ type, pattern, required }: Schema = {}): boolean {
   return type === 'array' || (type === 'object' && required === undefined)
 }
 
+const nodeCount: Schema = { ...whole, minimum: 1, maximum: MEMBERS_MAX }
+
 export function chartSchemaText(): string {
   const schema = {
     $schema: 'http://json-schema.org/draft-07/schema#',
     ...exactly(
       {
-        nodes: { ...whole, minimum: 1, maximum: MEMBERS_MAX },
+        nodes: nodeCount,
         access: oneOf('secured', 'open'),
         image: exactly({
           repository: matching('.'),
@@ -85,15 +88,18 @@ export function chartSchemaText(): string {
           secret: text,
           names: texts,
         }),
-        outside: exactly({
-          type: oneOf('none', 'LoadBalancer', 'NodePort'),
-          hosts: { type: 'array', items: matching('^[A-Za-z0-9.-]+$') },
-          port: { ...whole, minimum: 1, maximum: 65_535 },
-          nodePort: { ...whole, minimum: 10, maximum: 65_520, multipleOf: 10 },
-          sources: { type: 'array', items: matching('/[0-9]+$') },
-          externalTrafficPolicy: matching('^(Cluster|Local)?$'),
-          annotations: textMap,
-        }, { loadBalancers: { ...whole, minimum: 0, maximum: MEMBERS_MAX } }),
+        outside: exactly(
+          {
+            type: oneOf('none', 'LoadBalancer', 'NodePort'),
+            hosts: { type: 'array', items: matching('^[A-Za-z0-9.-]+$') },
+            port: { ...whole, minimum: 1, maximum: 65_535 },
+            nodePort: { ...whole, minimum: 10, maximum: 65_520, multipleOf: 10 },
+            sources: { type: 'array', items: matching('/[0-9]+$') },
+            externalTrafficPolicy: matching('^(Cluster|Local)?$'),
+            annotations: textMap,
+          },
+          { loadBalancers: { ...whole, minimum: 0, maximum: MEMBERS_MAX } },
+        ),
         spread: exactly(
           {
             machines: oneOf('required', 'preferred'),
@@ -134,7 +140,7 @@ export function chartSchemaText(): string {
         // Helm gives it to every chart that is part of another.
         global: map,
       },
-      { openshift: isOn, founders: oneOf(0, 1, 3, 5, 7) },
+      { openshift: isOn, founders: oneOf(0, 1, 3, 5, 7), shards: nodeCount },
     ),
   }
   return `${JSON.stringify(schema, undefined, 2)}\n`

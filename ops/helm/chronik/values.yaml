@@ -3,6 +3,8 @@ nodes: 3
 # The number of pods that founded the cluster, which never changes. 0: the chart looks it up, or derives it from `nodes` for a new cluster.
 # Argo CD and `helm template` can't look it up: set it before you change `nodes`.
 founders: 0
+# The number of nodes in each pod, each of which uses one core. Give `resources` a core and at least 1Gi for each. It can't be lowered.
+shards: 1
 
 # secured: TLS everywhere, SASL authentication and ACLs (docs/security.md).
 # open: anyone who can reach a port of the cluster can read, write and delete everything.
@@ -63,7 +65,7 @@ outside:
   hosts: []
   # Creates this many load balancers if it exceeds `nodes`, so that you know the addresses of new nodes before you add them.
   loadBalancers: 0
-  # The port of the load balancers.
+  # The port of the load balancers. Further shards get the following ports.
   port: 9094
   # The node port of node 0, which must end in 0. The other nodes get the following ports.
   nodePort: 31090
@@ -124,7 +126,7 @@ networkPolicy:
   enabled: false
   clients: []
 
-# Of the nodes and of the backup and restore pods. They never call the Kubernetes API, so no API token is mounted.
+# Of the nodes and of the backup, restore and link pods. They never call the Kubernetes API, so no API token is mounted.
 serviceAccount:
   # Empty: the chart creates one.
   name: ""

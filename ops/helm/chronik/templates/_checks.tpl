@@ -4,6 +4,7 @@
 {{- fail (printf "The release name %s is also used for Services: use at most 47 lowercase letters, digits and hyphens, starting with a letter." .Release.Name) -}}
 {{- end -}}
 {{- include "chronik.checkScaling" . -}}
+{{- include "chronik.checkShards" . -}}
 {{- $hosts := len (.Values.outside.hosts | default list) -}}
 {{- $nodes := int .Values.nodes -}}
 {{- if and $hosts (lt $hosts $nodes) (eq .Values.outside.type "LoadBalancer") -}}

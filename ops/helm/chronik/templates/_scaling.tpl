@@ -26,7 +26,7 @@
 {{- define "chronik.isScalable" -}}
 {{- $createsSecret := and (eq .Values.secrets "helm") (include "chronik.canLookUp" .) -}}
 {{- $hasSecret := or $createsSecret (include "chronik.isSecured" .) (lookup "v1" "Secret" .Release.Namespace (printf "%s-secrets" .Release.Name)) -}}
-{{ if or $hasSecret .Values.founders (gt (int .Values.nodes) 1) }}yes{{ end }}
+{{ if or $hasSecret .Values.founders (gt (mul .Values.nodes (include "chronik.shards" .)) 1) }}yes{{ end }}
 {{- end }}
 
 {{/* Each pod's config file, as a list in JSON. Both listener configs are in it, so that it suits a pod of any revision. */}}
@@ -37,7 +37,7 @@
 {{- $listeners := list (printf "INSIDE://%s:9092" $everywhere) -}}
 {{- $advertised := list (printf "INSIDE://%s:9092" $host) -}}
 {{- if include "chronik.hasLoadBalancers" $ -}}
-{{- $listeners = append $listeners (printf "OUTSIDE://%s:9094" $everywhere) -}}
+{{- $listeners = append $listeners (printf "OUTSIDE://%s:%s" $everywhere (include "chronik.outsidePort" $)) -}}
 {{- $advertised = append $advertised (printf "OUTSIDE://%s:%d" (index $.Values.outside.hosts $node) (int $.Values.outside.port)) -}}
 {{- end -}}
 {{- $lines := list (printf "listeners = %s" (toJson $listeners)) (printf "advertised.listeners = %s" (toJson $advertised)) -}}
@@ -84,8 +84,9 @@ three pods that every replicated cluster has.
 {{- $present := lookup "apps/v1" "StatefulSet" $namespace $name -}}
 {{- $running := int (dig "spec" "replicas" 0 $present) -}}
 {{- $isScalable := dig "metadata" "annotations" "chronik/scalable" "" $present -}}
-{{- if and $present $recorded (not $isScalable) (ne $nodes (int $recorded)) -}}
-{{- fail (printf "nodes: the running pods can't add or remove nodes yet. First upgrade with nodes=%s,founders=%s and --wait, then raise the feature level, and then change nodes:\n  kubectl exec -n %s %s-0 -- chronik cluster upgrade" $recorded $recorded $namespace $name) -}}
+{{- $isSharded := ne (include "chronik.shards" .) "1" -}}
+{{- if and $present $recorded (not $isScalable) (or $isSharded (ne $nodes (int $recorded))) -}}
+{{- fail (printf "nodes: the running pods can't add or remove nodes yet. First upgrade with nodes=%s,founders=%s,shards=1 and --wait, then raise the feature level, and then change nodes or shards:\n  kubectl exec -n %s %s-0 -- chronik cluster upgrade" $recorded $recorded $namespace $name) -}}
 {{- end -}}
 {{- if lt $nodes $running -}}
 {{- if and (lt $nodes (int $founders)) (not (dig "status" "readyReplicas" 0 $present)) -}}
@@ -95,7 +96,7 @@ three pods that every replicated cluster has.
 {{- range $node := untilStep $nodes $running 1 -}}
 {{- range dig "status" "conditions" (list) (lookup "v1" "Pod" $namespace (printf "%s-%d" $name $node)) -}}
 {{- if and (eq .type "Ready") (eq .status "True") -}}
-{{- fail (printf "nodes: the pod %s-%d is still a member of the cluster. Look up its node id and remove it. A few seconds later the pod is no longer ready, and you can repeat this command:\n  kubectl exec -n %s %s-0 -- chronik cluster status\n  kubectl exec -n %s %s-0 -- chronik cluster remove ID --yes" $name $node $namespace $name $namespace $name) -}}
+{{- fail (printf "nodes: the pod %s-%d is still a member of the cluster. Look up its node id and remove it. A few seconds later the pod is no longer ready, and you can repeat this command:\n  kubectl exec -n %s %s-0 -- chronik cluster status\n  kubectl exec -n %s %s-0 -- chronik cluster remove ID%s --yes" $name $node $namespace $name $namespace $name (ternary " --machine" "" $isSharded)) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

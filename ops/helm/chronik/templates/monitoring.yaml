@@ -32,22 +32,23 @@ spec:
           replacement: chronik-{{ $.Release.Namespace }}-{{ $.Release.Name }}
         - targetLabel: instance
           sourceLabels: [__meta_kubernetes_pod_name]
-{{- if eq $.Values.backup.run "backup" }}
+{{- $labels := .labels | default dict }}
+{{- range without (include "chronik.clientPods" $ | fromJsonArray) "restore" }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: {{ $.Release.Name }}-backup
-  labels: {{- mergeOverwrite (include "chronik.labels" $ | fromYaml) (.labels | default dict) | toYaml | nindent 4 }}
+  name: {{ $.Release.Name }}-{{ . }}
+  labels: {{- mergeOverwrite (include "chronik.labels" $ | fromYaml) $labels | toYaml | nindent 4 }}
 spec:
   selector:
-    matchLabels: {{- include "chronik.copySelector" $ | nindent 6 }}
+    matchLabels: {{- include "chronik.clientSelector" (list $ .) | nindent 6 }}
   podMetricsEndpoints:
     - port: metrics
       relabelings:
-        # Not as the jobs of clusters begin: the alert rules would take it for a node.
+        # The alert rules take a job that begins with "chronik" for a cluster.
         - targetLabel: job
-          replacement: backup-{{ $.Release.Namespace }}-{{ $.Release.Name }}
+          replacement: {{ . }}-{{ $.Release.Namespace }}-{{ $.Release.Name }}
 {{- end }}
 {{- end }}
 {{- end }}

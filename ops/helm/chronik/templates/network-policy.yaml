@@ -12,20 +12,23 @@ spec:
     - from:
         - podSelector:
             matchLabels: {{- include "chronik.selector" . | nindent 14 }}
-    - from:
-        - podSelector:
-            matchLabels: {{- include "chronik.copySelector" . | nindent 14 }}
-      ports:
-        - port: kafka
-        - port: http
     - ports:
-        - port: kafka
+        {{- range include "chronik.shardPorts" (list . "kafka" 9092) | fromJsonArray }}
+        - port: {{ .name }}
+        {{- end }}
         - port: http
       {{- with .Values.networkPolicy.clients }}
-      from: {{- toYaml . | nindent 8 }}
+      from:
+        {{- toYaml . | nindent 8 }}
+        {{- range include "chronik.clientPods" $ | fromJsonArray }}
+        - podSelector:
+            matchLabels: {{- include "chronik.clientSelector" (list $ .) | nindent 14 }}
+        {{- end }}
       {{- end }}
     {{- if include "chronik.isOutside" . }}
     - ports:
-        - port: outside
+        {{- range include "chronik.outsidePorts" . | fromJsonArray }}
+        - port: {{ .name }}
+        {{- end }}
     {{- end }}
 {{- end }}

@@ -10,13 +10,7 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector: {{- include "chronik.selector" . | nindent 4 }}
-  ports:
-    - name: kafka
-      port: 9092
-    - name: raft
-      port: 9192
-    - name: http
-      port: 6092
+  ports: {{- include "chronik.insidePorts" $ | nindent 4 }}
 {{- range $node := until (int .Values.nodes) }}
 ---
 # Gives each node an address that stays, also before it is ready: the nodes find each other by it, and one that catches up may lead
@@ -31,13 +25,7 @@ spec:
   selector:
     {{- include "chronik.selector" $ | nindent 4 }}
     apps.kubernetes.io/pod-index: {{ $node | quote }}
-  ports:
-    - name: kafka
-      port: 9092
-    - name: raft
-      port: 9192
-    - name: http
-      port: 6092
+  ports: {{- include "chronik.insidePorts" $ | nindent 4 }}
 {{- end }}
 ---
 # Where clients inside Kubernetes begin.
@@ -89,11 +77,14 @@ spec:
     {{- include "chronik.selector" $ | nindent 4 }}
     apps.kubernetes.io/pod-index: {{ $node | quote }}
   ports:
-    - name: kafka
-      port: {{ $.Values.outside.port }}
-      targetPort: 9094
+    {{- range include "chronik.shardPorts" (list $ "kafka" $.Values.outside.port) | fromJsonArray }}
+    - name: {{ .name }}
+      port: {{ .port }}
+      # By name, because the number depends on the pod's revision.
+      targetPort: {{ replace "kafka" "outside" .name }}
       {{- if eq $.Values.outside.type "NodePort" }}
       nodePort: {{ add $.Values.outside.nodePort $node }}
       {{- end }}
+    {{- end }}
 {{- end }}
 {{- end }}

@@ -1,5 +1,6 @@
 {{- include "chronik.checks" . }}
 {{- $scalable := include "chronik.isScalable" . }}
+{{- $shards := include "chronik.shards" . }}
 {{- $secured := include "chronik.isSecured" . }}
 {{- $outside := include "chronik.isOutside" . }}
 {{- $everywhere := include "chronik.everywhere" . }}
@@ -15,6 +16,7 @@ metadata:
   annotations:
     chronik/nodes: {{ include "chronik.founders" . | quote }}
     chronik/scalable: {{ quote $scalable }}
+    chronik/shards: {{ quote $shards }}
     chronik/storage-size: {{ .Values.storage.size | quote }}
 spec:
   replicas: {{ .Values.nodes }}
@@ -81,6 +83,9 @@ spec:
           # version, and a rollback brings the old ones back.
           args:
             - start
+            {{- if ne $shards "1" }}
+            - --shards={{ $shards }}
+            {{- end }}
             - --data-dir=/var/lib/chronik
             {{- if not $hasLoadBalancers }}
             - --kafka=INSIDE://{{ $everywhere }}:9092
@@ -163,16 +168,14 @@ spec:
             {{- toYaml . | nindent 12 }}
             {{- end }}
           ports:
-            - name: kafka
-              containerPort: 9092
+            {{- $ports := include "chronik.insidePorts" . | fromYamlArray }}
             {{- if $outside }}
-            - name: outside
-              containerPort: 9094
+            {{- $ports = concat $ports (include "chronik.outsidePorts" . | fromJsonArray) }}
             {{- end }}
-            - name: raft
-              containerPort: 9192
-            - name: http
-              containerPort: 6092
+            {{- range $ports }}
+            - name: {{ .name }}
+              containerPort: {{ .port }}
+            {{- end }}
           # Ready when all of its replicas have been in sync once: only then the next pod of a rollout is stopped.
           readinessProbe:
             httpGet:
