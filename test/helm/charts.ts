@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { type Finished, run } from '../../src/chaos/processes/process.ts'
 import type { Plane } from '../kubernetes/plane/plane.ts'
+import { releasedChart } from './released-chart.ts'
 import { type KubeObject, Rendered } from './rendered.ts'
 import { helm3, typeFiles } from './tools.ts'
 
@@ -30,6 +31,10 @@ export class Charts {
     await this.kubectl(['create', '-f', '-'], all)
     await this.kubectl(['wait', '--for=condition=Established', '-f', '-'], all)
     await this.kubectl(['create', 'namespace', 'shop'])
+  }
+
+  released(): string {
+    return releasedChart(this.#plane.directory)
   }
 
   kubectl(args: readonly string[], input?: string): Promise<string> {

@@ -15,6 +15,12 @@ interface FieldRef {
   readonly fieldPath: string
 }
 
+interface KeyRef {
+  readonly name: string
+  readonly key: string
+  readonly optional?: boolean
+}
+
 interface Pod {
   readonly terminationGracePeriodSeconds: number
   readonly topologySpreadConstraints?: readonly {
@@ -25,6 +31,9 @@ interface Pod {
   readonly securityContext?: object
   readonly affinity?: {
     readonly podAntiAffinity?: {
+      readonly requiredDuringSchedulingIgnoredDuringExecution?: readonly {
+        readonly topologyKey: string
+      }[]
       readonly preferredDuringSchedulingIgnoredDuringExecution?: readonly {
         readonly podAffinityTerm: { readonly topologyKey: string }
       }[]
@@ -36,10 +45,11 @@ interface Pod {
   }[]
   readonly containers: readonly {
     readonly args: readonly string[]
+    readonly ports?: readonly { readonly name: string; readonly containerPort: number }[]
     readonly env: readonly {
       readonly name: string
       readonly value?: string
-      readonly valueFrom?: { readonly fieldRef?: FieldRef }
+      readonly valueFrom?: { readonly fieldRef?: FieldRef; readonly configMapKeyRef?: KeyRef }
     }[]
   }[]
 }
@@ -59,7 +69,7 @@ interface PodTemplate {
 
 export class Rendered {
   readonly #objects: readonly KubeObject[]
-  /** By number, the files that the pods find among their own annotations. */
+  /** The config file of each pod, by its number. */
   readonly #files: ReadonlyMap<number, unknown>
 
   private constructor(objects: readonly KubeObject[], files: ReadonlyMap<number, unknown>) {
@@ -69,9 +79,8 @@ export class Rendered {
 
   static async of(objects: readonly KubeObject[]): Promise<Rendered> {
     const files = new Map<number, unknown>()
-    const set = objects.find(({ kind }) => kind === 'StatefulSet')
-    for (const [name, text] of Object.entries(templateOf(set).metadata.annotations ?? {})) {
-      const number = /^node-(\d)\.toml$/.exec(name)?.[1]
+    for (const [name, text] of objects.flatMap(({ data = {} }) => Object.entries(data))) {
+      const number = /^node-(\d+)\.toml$/.exec(name)?.[1]
       if (number !== undefined) files.set(Number(number), await tomlIn(name, text))
     }
     return new Rendered(objects, files)
@@ -111,7 +120,7 @@ export class Rendered {
       else (flags[name] ??= []).push(value)
     }
     const { '--set': sets = [], ...others } = flags
-    assert.equal(file === undefined, !this.#files.has(index))
+    assert.ok(this.#files.has(index))
     return startOptions(
       gather({
         flags: others,
@@ -134,10 +143,18 @@ export class Rendered {
     const environment: Record<string, string> = {}
     for (const { name, value, valueFrom } of given) {
       const field = valueFrom?.fieldRef?.fieldPath
-      environment[name] =
-        field === undefined ? expanded(value ?? '', environment) : (fields[field] ?? '')
+      const key = valueFrom?.configMapKeyRef
+      if (key !== undefined) environment[name] = this.#valueOf(key)
+      else if (field !== undefined) environment[name] = fields[field] ?? ''
+      else environment[name] = expanded(value ?? '', environment)
     }
     return environment
+  }
+
+  #valueOf({ name, key, optional = false }: KeyRef): string {
+    const value = this.all('ConfigMap').find(({ metadata }) => metadata.name === name)?.data?.[key]
+    assert.ok(value !== undefined || optional, `the ConfigMap ${name} lacks ${key}`)
+    return value ?? ''
   }
 }
 

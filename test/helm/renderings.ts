@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { runOk } from '../../src/chaos/processes/process.ts'
 import { chart, type Charts, helmVersions } from './charts.ts'
 import type { ChartTest } from './run.ts'
+import * as scaling from './scaling-values.ts'
 import { accepted, refused } from './values.ts'
 
 export function renderingTests(charts: Charts): readonly ChartTest[] {
@@ -19,7 +20,7 @@ export function renderingTests(charts: Charts): readonly ChartTest[] {
         assert.doesNotMatch(said, /WARNING|ERROR/)
       },
     })),
-    ...accepted.map(({ name, values, check }) => ({
+    ...[...accepted, ...scaling.accepted].map(({ name, values, check }) => ({
       name,
       run: async () => {
         const manifests = await charts.helmOk(render(values))
@@ -29,7 +30,7 @@ export function renderingTests(charts: Charts): readonly ChartTest[] {
         assert.equal(bare(others), bare(manifests), 'Helm 3 makes the same of it')
       },
     })),
-    ...refused.flatMap(({ values, why }) =>
+    ...[...refused, ...scaling.refused].flatMap(({ values, why }) =>
       helmVersions.map((version) => ({
         name: `${version} refuses ${JSON.stringify(values)}`,
         run: async () => {

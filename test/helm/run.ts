@@ -16,8 +16,9 @@ import {
 } from '../kubernetes/plane/namespaces.ts'
 import { startPlane } from '../kubernetes/plane/start.ts'
 import { Charts } from './charts.ts'
-import { releaseTests } from './releases.ts'
+import { lifecycleTests } from './lifecycle.ts'
 import { renderingTests } from './renderings.ts'
+import { scalingTests } from './scaling.ts'
 import { installTools } from './tools.ts'
 
 export interface ChartTest {
@@ -43,7 +44,8 @@ async function inside(): Promise<number> {
   const charts = new Charts(plane)
   await charts.addTypes()
   const counts = { passed: 0, failed: 0 }
-  for (const { name, run } of [...renderingTests(charts), ...releaseTests(charts)]) {
+  const tests = [...renderingTests(charts), ...lifecycleTests(charts), ...scalingTests(charts)]
+  for (const { name, run } of tests) {
     if (!new RegExp(options.only, 'i').test(name)) continue
     try {
       await run()

@@ -44,6 +44,9 @@ export const accepted: readonly Accepted[] = [
       assert.equal(rendered.one('PodDisruptionBudget').spec['maxUnavailable'], 1)
       const [machines, zones] = rendered.pod.topologySpreadConstraints ?? []
       assert.equal(machines?.whenUnsatisfiable, 'DoNotSchedule')
+      const apart =
+        rendered.pod.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution
+      assert.equal(apart?.[0]?.topologyKey, 'kubernetes.io/hostname')
       assert.equal(zones?.whenUnsatisfiable, 'ScheduleAnyway')
     },
   },
@@ -55,6 +58,8 @@ export const accepted: readonly Accepted[] = [
       assert.equal(node.cluster, undefined)
       assert.deepEqual([node.listeners[0]?.securityProtocol, node.httpApi], [undefined, 'all'])
       assert.deepEqual(rendered.kinds(), [
+        'ConfigMap',
+        'ConfigMap',
         'Service',
         'Service',
         'Service',
@@ -109,7 +114,7 @@ export const accepted: readonly Accepted[] = [
     check: ({ pod }) => {
       assert.deepEqual(
         pod.topologySpreadConstraints?.map(({ minDomains }) => minDomains),
-        [5, 3],
+        [undefined, 3],
       )
     },
   },
@@ -334,14 +339,16 @@ export const accepted: readonly Accepted[] = [
     check: (rendered) => {
       const { labels } = rendered.one('StatefulSet').template.metadata
       assert.deepEqual([labels?.['team'], labels?.['app.kubernetes.io/name']], ['shop', 'chronik'])
-      assert.equal(rendered.one('ConfigMap').data?.['names'], 'LxZYew86jHM3wLLlivjPIw,b')
+      assert.equal(
+        rendered.one('ConfigMap', 'log-lost-directories').data?.['names'],
+        'LxZYew86jHM3wLLlivjPIw,b',
+      )
       assert.equal(rendered.all('ServiceAccount').length, 0)
     },
   },
 ]
 
 export const refused: readonly Refused[] = [
-  { values: { nodes: 4 }, why: /nodes.*1, 3, 5, 7/ },
   { values: { replicas: 3 }, why: /replicas/ },
   // What somebody leaves empty loses its default: the cluster would be open.
   { values: { access: null }, why: /access/ },

@@ -9,7 +9,9 @@ import { diskLost, machineLost } from './scenarios/machine-lost.ts'
 import { orders } from './scenarios/orders.ts'
 import { podLife } from './scenarios/pod-life.ts'
 import { rolling } from './scenarios/rolling.ts'
+import { scaling, scalingAfterUpgrade } from './scenarios/scaling.ts'
 import { scenarioOf } from './scenarios/shaking.ts'
+import { shards } from './scenarios/shards.ts'
 import { upgrade } from './scenarios/upgrade.ts'
 import { volumeLost } from './scenarios/volume-lost.ts'
 
@@ -21,6 +23,9 @@ export const scenarios: readonly Scenario[] = [
   scenarioOf(orders),
   scenarioOf(upgrade),
   scenarioOf(volumeLost),
+  scenarioOf(scaling),
+  ...scalingAfterUpgrade.map(scenarioOf),
+  scenarioOf(shards),
   drain,
   machineLost,
   diskLost,

@@ -1,5 +1,4 @@
-// The images of two versions as archives for the machines, made once each: today's from the Dockerfile, and the released build in its
-// place.
+// Images as archives for the machines, each made once: today's from the Dockerfile, and the same with a released build in it.
 
 import {
   cpSync,
@@ -15,7 +14,7 @@ import {
 import path from 'node:path'
 import { runOk } from '../../../src/chaos/processes/process.ts'
 import { releasedBuild } from '../../../verify/released/checkout.ts'
-import { FIRST_RELEASE } from '../../../verify/released/releases.ts'
+import { FIRST_RELEASE, LATEST_RELEASE, type Release } from '../../../verify/released/releases.ts'
 import { imageRoot, type ImageRoot } from '../../image/root.ts'
 import { writeImageArchive, type ImageConfig } from '../kubelet/image-archive.ts'
 
@@ -27,20 +26,24 @@ export interface PodImage {
 }
 
 export const repository = 'chronik'
+export const todaysTag = 'today'
 
 /** Of this checkout. */
 export async function todaysImage(): Promise<PodImage> {
   const root = await imageRoot()
-  return archived('today', root, () => Promise.resolve(root.directory))
+  return archived(todaysTag, root, () => Promise.resolve(root.directory))
 }
 
-/** Today's image with the program of the released build, which came before there were images. */
-export async function releasedImage(): Promise<PodImage> {
+export const releasedImage = (): Promise<PodImage> => imageOf(FIRST_RELEASE)
+export const latestReleaseImage = (): Promise<PodImage> => imageOf(LATEST_RELEASE)
+
+/** Today's image with the program of a release. */
+async function imageOf(release: Release): Promise<PodImage> {
   const root = await imageRoot()
-  return archived('released', root, async (staging) => {
+  return archived(release.version, root, async (staging) => {
     const copy = path.join(staging, 'root')
     await runOk('cp', ['-a', root.directory, copy])
-    takeProgram(releasedBuild(FIRST_RELEASE), path.join(copy, 'opt/chronik'))
+    takeProgram(release, path.join(copy, 'opt/chronik'))
     return copy
   })
 }
@@ -83,10 +86,11 @@ interface Manifest {
   readonly dependencies: Readonly<Record<string, string>>
 }
 
-/** Settings that the chart gives to every node, and that build refuses. Nobody ran it by a chart. */
+/** Settings that the chart gives to every node, and the first release refuses. Nobody ran it by a chart. */
 const unknownSettings = ['chronik.stop.wait.ms']
 
-function takeProgram(build: string, target: string): void {
+function takeProgram(release: Release, target: string): void {
+  const build = releasedBuild(release)
   const program = path.join(target, 'dist/cli/main.js')
   const [firstLine = ''] = readFileSync(program, 'utf8').split('\n')
   for (const name of ['dist', 'node_modules']) rmSync(path.join(target, name), { recursive: true })
@@ -102,7 +106,8 @@ function takeProgram(build: string, target: string): void {
     cpSync(from, path.join(target, 'node_modules', name), { recursive: true })
   }
   renameSync(program, path.join(target, 'dist/cli/released.js'))
-  const refused = JSON.stringify(unknownSettings.map((name) => `--set=${name}=`))
+  const unknown = release === FIRST_RELEASE ? unknownSettings : []
+  const refused = JSON.stringify(unknown.map((name) => `--set=${name}=`))
   const lines = [
     firstLine,
     `const isKnown = (arg) => !${refused}.some((refused) => arg.startsWith(refused))`,

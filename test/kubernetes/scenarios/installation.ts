@@ -17,19 +17,21 @@ import { Figures } from '../../../verify/cluster/figures.ts'
 import { Group } from '../../../verify/cluster/group.ts'
 import { probe } from '../../../verify/cluster/probe.ts'
 import { judged } from '../../../verify/processes/judged.ts'
+import { chart } from '../../helm/charts.ts'
+import { releasedChart } from '../../helm/released-chart.ts'
 import { imageStore } from '../kubelet/image-store.ts'
 import { Kubelet } from '../kubelet/kubelet.ts'
 import type { Stage } from '../scenario.ts'
 import { ClientPod, kubeNamespace } from './client-pod.ts'
 import { ContainerLogs, type Pod } from './container-logs.ts'
-import { repository, type PodImage } from './images.ts'
+import { repository, todaysTag, type PodImage } from './images.ts'
 
-const chart = path.resolve(import.meta.dirname, '../../../ops/helm/chronik')
+export const topic = 'ledger'
 export const release = 'chronik'
 const domain = `${kubeNamespace}.svc.cluster.local`
 const where = {
   bootstrap: `${release}.${domain}:9092`,
-  topic: 'ledger',
+  topic,
   partitions: 6,
 }
 const recordBytes = 200
@@ -103,8 +105,16 @@ export class Installation {
     this.#values = { ...this.#values, ...values }
     const file = path.join(this.#stage.plane.directory, 'values.json')
     writeFileSync(file, JSON.stringify(this.#values))
-    const { helm } = this.#stage.plane
-    await helm(['upgrade', '--install', release, chart, '-f', file, ...flags])
+    const { helm, directory } = this.#stage.plane
+    // Released builds don't know the flags of today's chart.
+    const { tag } = this.#values['image'] as { readonly tag: string }
+    const matching = tag === todaysTag ? chart : releasedChart(directory)
+    await helm(['upgrade', '--install', release, matching, '-f', file, ...flags])
+  }
+
+  /** Runs a `chronik` command in the first pod, and returns what it prints. */
+  chronik(command: string): Promise<string> {
+    return this.kubectl(['exec', `${release}-0`, '--', 'chronik', ...command.split(' ')])
   }
 
   /** As an operator does it by hand. */
@@ -211,8 +221,9 @@ export class Installation {
 
   async #startClients(): Promise<void> {
     const { topic: name, partitions, bootstrap } = where
+    const replicationFactor = this.#values['nodes'] === 1 ? 1 : 3
     await withClusterAt(this.#env, bootstrap, (cluster) =>
-      createTopic(cluster, { name, partitions, replicationFactor: 3 }),
+      createTopic(cluster, { name, partitions, replicationFactor }),
     )
     const client = this.#clients.client(loadClients.librdkafka)
     const given = { ...where, name: 'writer', recordBytes, timeoutMs: deliveryMs }

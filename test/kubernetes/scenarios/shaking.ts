@@ -14,7 +14,7 @@ export interface Shaking {
   readonly values?: Values
   /** Bars for figures, by their names. Nothing else should run on the machine then. */
   readonly msAtMost?: Readonly<Record<string, number>>
-  /** Leaves the cluster as it was: whole, and of the first image. `number` begins at 0. */
+  /** Leaves the cluster healthy, and ready for the next round. `number` begins at 0. */
   round(installation: Installation, number: number): Promise<void>
 }
 

@@ -1,13 +1,14 @@
 // What an installed cluster keeps, and which changes are refused.
 
 import assert from 'node:assert/strict'
-import { run, waitFor } from '../../src/chaos/processes/process.ts'
+import { run } from '../../src/chaos/processes/process.ts'
 import { chart, type Charts, type HelmVersion, helmVersions } from './charts.ts'
+import { Release } from './release.ts'
 import type { ChartTest } from './run.ts'
 
-export function releaseTests(charts: Charts): readonly ChartTest[] {
+export function lifecycleTests(charts: Charts): readonly ChartTest[] {
   return helmVersions.flatMap((version, index) => {
-    const release = new Release(charts, version, `log${index}`)
+    const release = new Lifecycle(charts, version, `log${index}`)
     return [
       {
         name: `${version}: an upgrade keeps the secrets, and restarts pods only for another setting`,
@@ -29,7 +30,8 @@ export function releaseTests(charts: Charts): readonly ChartTest[] {
   })
 }
 
-class Release {
+class Lifecycle {
+  readonly #release: Release
   readonly #charts: Charts
   readonly #version: HelmVersion
   readonly #name: string
@@ -38,59 +40,62 @@ class Release {
     this.#charts = charts
     this.#version = version
     this.#name = name
+    this.#release = new Release(charts, version, name)
   }
 
   async upgrades(): Promise<void> {
-    await this.#helm('install', {})
+    await this.#release.helm('install', {})
     const secrets = await this.#secrets()
-    const certificate = await this.#get(`secret/${this.#name}-certificate`, '{.data}')
+    const certificate = await this.#release.get(`secret/${this.#name}-certificate`, '{.data}')
     const generation = await this.#generation()
-    await this.#helm('upgrade', { lostDirectories: ['x'] })
+    await this.#release.helm('upgrade', { lostDirectories: ['x'] })
     assert.equal(await this.#secrets(), secrets)
-    assert.notEqual(await this.#get(`secret/${this.#name}-certificate`, '{.data}'), certificate)
+    assert.notEqual(
+      await this.#release.get(`secret/${this.#name}-certificate`, '{.data}'),
+      certificate,
+    )
     assert.equal(await this.#generation(), generation)
-    await this.#helm('upgrade', { config: { 'num.partitions': 3 } })
+    await this.#release.helm('upgrade', { config: { 'num.partitions': 3 } })
     assert.notEqual(await this.#generation(), generation)
-    await this.#helm('upgrade', { access: 'open' })
+    await this.#release.helm('upgrade', { access: 'open' })
     assert.equal(await this.#secrets(), secrets, 'the cluster still knows the administrator')
     await this.#charts.helmOk(['rollback', this.#name, '1', '-n', 'shop'], this.#version)
     assert.equal(await this.#secrets(), secrets)
   }
 
   async refusals(): Promise<void> {
-    await this.#refuses({ nodes: 5 }, /formed with 3 nodes/)
-    await this.#refuses({ storage: { size: '30Gi' } }, /kubectl patch pvc/)
-    await this.#refuses({ storage: { className: 'fast' } }, /storage\.className.*chronik backup/)
-    await waitFor('the pods', 20_000, async () => {
-      return (
-        (await this.#get(`statefulset/${this.#name}`, '{.status.replicas}')) === '3' || undefined
-      )
-    })
+    await this.#release.refuses({ nodes: 5, founders: 5 }, /founded by 3 pods/)
+    await this.#release.refuses({ storage: { size: '30Gi' } }, /kubectl patch pvc/)
+    await this.#release.refuses(
+      { storage: { className: 'fast' } },
+      /storage\.className.*chronik backup/,
+    )
+    await this.#release.untilPods(3)
     for (const secret of ['secrets', 'authority']) await this.#losesAndBrings(secret)
   }
 
   /** By the command that the refusal names. */
   async #losesAndBrings(part: string): Promise<void> {
     const name = `${this.#name}-${part}`
-    const kept = await this.#get(`secret/${name}`, '{.data}')
+    const kept = await this.#release.get(`secret/${name}`, '{.data}')
     await this.#charts.kubectl(['delete', 'secret', '-n', 'shop', name])
     let said = ''
-    await this.#refuses({}, (error: Error) => {
+    await this.#release.refuses({}, (error: Error) => {
       said = error.message
       return said.includes(`${name} is gone`)
     })
     const command = /^ {2}helm (rollback .*)$/m.exec(said)?.[1]
     assert.ok(command !== undefined, said)
     await this.#charts.helmOk(command.split(' '), this.#version)
-    assert.equal(await this.#get(`secret/${name}`, '{.data}'), kept)
+    assert.equal(await this.#release.get(`secret/${name}`, '{.data}'), kept)
   }
 
   async comesBack(): Promise<void> {
     const secrets = await this.#secrets()
-    await this.#charts.helmOk(['uninstall', this.#name, '-n', 'shop'], this.#version)
-    await this.#helm('install', {})
+    await this.#release.uninstall()
+    await this.#release.helm('install', {})
     assert.equal(await this.#secrets(), secrets)
-    await this.#charts.helmOk(['uninstall', this.#name, '-n', 'shop'], this.#version)
+    await this.#release.uninstall()
   }
 
   async withoutLookup(): Promise<void> {
@@ -110,24 +115,11 @@ class Release {
     }
   }
 
-  async #refuses(values: object, why: RegExp | ((error: Error) => boolean)): Promise<void> {
-    await assert.rejects(this.#helm('upgrade', values), why)
-  }
-
-  #helm(command: 'install' | 'upgrade', values: object): Promise<string> {
-    const args = [command, this.#name, chart, '-n', 'shop', ...this.#charts.given(values)]
-    return this.#charts.helmOk(args, this.#version)
-  }
-
   #secrets(): Promise<string> {
-    return this.#get(`secret/${this.#name}-secrets`, '{.data}')
+    return this.#release.get(`secret/${this.#name}-secrets`, '{.data}')
   }
 
   #generation(): Promise<string> {
-    return this.#get(`statefulset/${this.#name}`, '{.metadata.generation}')
-  }
-
-  #get(what: string, path: string): Promise<string> {
-    return this.#charts.kubectl(['get', '-n', 'shop', what, '-o', `jsonpath=${path}`])
+    return this.#release.get(`statefulset/${this.#name}`, '{.metadata.generation}')
   }
 }

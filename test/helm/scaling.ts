@@ -1,0 +1,96 @@
+// Changing `nodes` of an installed release: the pod template and the founders must stay as they are. No pod runs here; the scenarios in
+// test/kubernetes scale a running cluster.
+
+import assert from 'node:assert/strict'
+import { chart, type Charts, type HelmVersion, helmVersions } from './charts.ts'
+import { Release } from './release.ts'
+import type { ChartTest } from './run.ts'
+import { perPod } from './scaling-values.ts'
+
+export function scalingTests(charts: Charts): readonly ChartTest[] {
+  let count = 0
+  const test = (version: HelmVersion, name: string, run: (release: Release) => Promise<void>) => {
+    const release = new Release(charts, version, `scale${count++}`)
+    return { name: `${version}: scaling: ${name}`, run: () => run(release) }
+  }
+  return [
+    ...helmVersions.map((version) =>
+      test(version, '1 → 5 → 3 keeps the pod template', keepsTemplate),
+    ),
+    test('Helm 4', 'the founders are kept as long as the volumes', (one) =>
+      reinstalls(charts, one),
+    ),
+    test('Helm 4', 'without lookups, Kubernetes guards the founders', (one) =>
+      withoutLookups(charts, one),
+    ),
+    ...[1, 5].map((nodes) =>
+      test(
+        'Helm 3',
+        `the released chart with nodes=${nodes} is upgraded first`,
+        async (release) => {
+          await release.helm('install', { nodes, access: 'open' }, charts.released())
+          await release.untilPods(nodes)
+          await release.refuses({ nodes: 7, access: 'open' }, /chronik cluster upgrade/)
+          await release.helm('upgrade', { nodes, access: 'open' })
+          const template = await templateOf(release)
+          await release.helm('upgrade', { nodes: 7, access: 'open' })
+          assert.equal(await templateOf(release), template)
+          assert.equal(await foundersOf(release), String(nodes))
+        },
+      ),
+    ),
+  ]
+}
+
+const templateOf = (release: Release): Promise<string> =>
+  release.get(`statefulset/${release.name}`, '{.spec.template}')
+
+const foundersOf = (release: Release): Promise<string> =>
+  release.get(`configmap/${release.name}-founders`, '{.data.founders}')
+
+async function keepsTemplate(release: Release): Promise<void> {
+  await release.helm('install', perPod(1))
+  const first = await templateOf(release)
+  await release.helm('upgrade', perPod(5))
+  assert.equal(await templateOf(release), first)
+  await release.untilPods(5)
+  await release.setReady(4, true)
+  await release.refuses(perPod(3), /-4 is still a member/)
+  await release.setReady(4, false)
+  await release.helm('upgrade', perPod(5, ['a', 'b', 'c', 'd', 'other']))
+  const second = await templateOf(release)
+  assert.notEqual(second, first, 'a pod must restart to advertise another address')
+  await release.helm('upgrade', perPod(3))
+  assert.equal(await templateOf(release), second)
+  assert.equal(await foundersOf(release), '1')
+}
+
+async function reinstalls(charts: Charts, release: Release): Promise<void> {
+  await release.helm('install', { access: 'open', shards: 2 })
+  await release.untilPods(3)
+  await release.refuses({ shards: 1 }, /can't be lowered/)
+  await release.refuses({ nodes: 1, shards: 2 }, /no pod is ready/)
+  await release.uninstall()
+  await release.helm('install', { access: 'open', nodes: 5 })
+  assert.equal(await foundersOf(release), '3')
+  await release.uninstall()
+  const selector = `app.kubernetes.io/instance=${release.name}`
+  await charts.kubectl(['delete', 'pod,pvc', '-n', 'shop', '-l', selector, '--force'])
+  await assert.rejects(release.helm('install', { founders: 5 }), /all 5 founders/)
+  await release.helm('install', { access: 'open', nodes: 1 })
+  assert.equal(await foundersOf(release), '1')
+}
+
+async function withoutLookups(charts: Charts, release: Release): Promise<void> {
+  const apply = async (values: object): Promise<void> => {
+    const given = charts.given({ secrets: 'existing', ...values })
+    const manifests = await charts.helmOk(['template', release.name, chart, '-n', 'shop', ...given])
+    await charts.kubectl(['apply', '-n', 'shop', '-f', '-'], manifests)
+  }
+  await apply(perPod(3))
+  const template = await templateOf(release)
+  await assert.rejects(apply(perPod(5)), /-founders.*immutable/)
+  assert.equal(await templateOf(release), template)
+  await apply({ ...perPod(5), founders: 3 })
+  assert.equal(await templateOf(release), template)
+}

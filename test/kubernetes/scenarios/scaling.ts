@@ -1,0 +1,114 @@
+// The cluster grows and shrinks under load, by the steps in docs/kubernetes.md. The pods that stay must not restart.
+
+import assert from 'node:assert/strict'
+import type { ClusterStatus } from '../../../src/admin/cluster-status.ts'
+import { waitFor } from '../../../src/chaos/processes/process.ts'
+import { latestReleaseImage, todaysImage } from './images.ts'
+import { type Installation, release, topic } from './installation.ts'
+import type { Shaking } from './shaking.ts'
+import { become } from './upgrade.ts'
+
+/** There are only three machines. */
+export const sharedMachines = {
+  spread: { machines: 'preferred' },
+  resources: { requests: { cpu: '100m', memory: '512Mi' } },
+}
+
+export const scaling: Shaking = {
+  name: 'scaling',
+  about: '1 → 3 → 5 → 3 → 5 nodes, then two pods are dropped without a removal: no produce fails',
+  // A dropped pod that its partitions need would keep serving for five minutes.
+  values: { ...sharedMachines, nodes: 1, config: { 'chronik.stop.wait.ms': 5_000 } },
+  async round(installation, number) {
+    if (number === 0) for (const nodes of [3, 5]) await grow(installation, nodes)
+    await shrink(installation, 3)
+    await grow(installation, 5)
+    await installation.shake('two pods dropped and brought back', () => dropPods(installation))
+  },
+}
+
+export const scalingAfterUpgrade: readonly Shaking[] = [1, 3, 5].map((nodes) => ({
+  name: `upgrade-and-scale-${nodes}`,
+  about: `the latest release, installed by its own chart with nodes=${nodes}, is upgraded and scaled`,
+  images: [latestReleaseImage, todaysImage],
+  values: { ...sharedMachines, nodes },
+  async round(installation, number) {
+    if (number === 0) {
+      await become(installation, todaysImage)
+      await installation.chronik('cluster upgrade')
+    }
+    if ((await installation.pods()).length > 3) await shrink(installation, 3)
+    await grow(installation, (await installation.pods()).length + 2)
+  },
+}))
+
+export function grow(installation: Installation, nodes: number): Promise<void> {
+  return scale(installation, nodes, async () => {
+    await installation.change({ nodes })
+    await installation.chronik(`topic alter ${topic} --replication-factor 3`)
+    await installation.chronik('cluster reassignments --wait')
+    await installation.chronik('cluster balance --execute')
+  })
+}
+
+export function shrink(installation: Installation, nodes: number): Promise<void> {
+  return scale(installation, nodes, async () => {
+    await assert.rejects(installation.tell({ nodes }), /still a member/)
+    const byPod = Map.groupBy(await members(installation), ({ pod }) => pod)
+    for (const { metadata } of (await installation.pods()).slice(nodes)) {
+      const [first, ...shards] = byPod.get(metadata.name) ?? []
+      const scope = shards.length > 0 ? ' --machine' : ''
+      await installation.chronik(`cluster remove ${first?.nodeId}${scope} --yes`)
+      await installation.kubectl(['wait', '--for=condition=Ready=false', `pod/${metadata.name}`])
+    }
+    await installation.change({ nodes })
+    await untilPods(installation, nodes)
+  })
+}
+
+export async function members(installation: Installation) {
+  const { nodes } = JSON.parse(await installation.chronik('cluster status --json')) as ClusterStatus
+  return nodes.map((node) => ({ ...node, pod: node.raft?.split('.')[0] }))
+}
+
+async function scale(
+  installation: Installation,
+  nodes: number,
+  steps: () => Promise<void>,
+): Promise<void> {
+  const containers = async () =>
+    (await installation.pods()).map(({ metadata, status }) => ({
+      name: metadata.name,
+      uid: metadata.uid,
+      restarts: status.containerStatuses?.[0]?.restartCount,
+    }))
+  const before = await containers()
+  await installation.shake(`${before.length} → ${nodes} pods`, steps)
+  const after = await containers()
+  assert.deepEqual(after.slice(0, before.length), before.slice(0, nodes), 'a pod was restarted')
+  const found = await members(installation)
+  assert.deepEqual(new Set(found.map(({ pod }) => pod)), new Set(after.map(({ name }) => name)))
+  assert.deepEqual(
+    found.filter(({ replicas }) => replicas === 0),
+    [],
+  )
+}
+
+/** What Argo CD does if `nodes` is lowered first: the chart can't refuse it there. */
+async function dropPods(installation: Installation): Promise<void> {
+  const ids = async () => (await members(installation)).map(({ nodeId }) => nodeId)
+  const before = await ids()
+  await installation.kubectl(['scale', `statefulset/${release}`, '--replicas=3'])
+  await untilPods(installation, 3)
+  await installation.tell({ nodes: 5 }, ['--wait', '--force-conflicts'])
+  await installation.chronik('cluster wait')
+  assert.deepEqual(await ids(), before)
+}
+
+async function untilPods(installation: Installation, count: number): Promise<void> {
+  await waitFor(
+    `${count} pods`,
+    60_000,
+    async () => (await installation.pods()).length === count || undefined,
+  )
+}

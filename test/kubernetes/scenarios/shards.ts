@@ -1,0 +1,17 @@
+// A running cluster gets a second shard in each pod, and then grows and shrinks by whole pods.
+
+import assert from 'node:assert/strict'
+import { grow, members, sharedMachines, shrink } from './scaling.ts'
+import type { Shaking } from './shaking.ts'
+
+export const shards: Shaking = {
+  name: 'shards',
+  about: 'from one shard per pod to two, then 3 → 4 → 3 pods: no produce fails',
+  values: sharedMachines,
+  async round(installation) {
+    await installation.shake('two shards', () => installation.change({ shards: 2 }))
+    await grow(installation, 4)
+    assert.equal((await members(installation)).length, 8)
+    await shrink(installation, 3)
+  },
+}
