@@ -41,7 +41,7 @@ const payloadBytes = Number(values.bytes)
 const batch = testBatch({ baseOffset: 0, epoch: 1, payloadBytes, timestampMs: Date.now() })
 
 async function pass(): Promise<void> {
-  for (let done = 0; done < appends; ) {
+  for (let done = 0; done < appends;) {
     let log = logs[0]!
     for (let i = Number(values.group); i > 0; i--, done++) {
       log = logs[env.random.below(logs.length)]!

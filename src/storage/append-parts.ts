@@ -8,8 +8,6 @@ export function splitBatches(
   summary: readonly BatchSummary[],
   bytesMax: number,
 ): { bytes: Uint8Array; batches: readonly BatchSummary[] }[] {
-  if (batches.length <= bytesMax || summary.length === 1)
-    return [{ bytes: batches, batches: summary }]
   const parts: { bytes: Uint8Array; batches: BatchSummary[] }[] = []
   let at = 0
   let from = 0

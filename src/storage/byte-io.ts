@@ -42,8 +42,9 @@ export class ByteWriter {
   }
 
   u8(value: number): void {
+    assert((value & 0xff) === value, 'not an unsigned 8-bit integer')
     const at = this.#grow(1)
-    this.#buffer.writeUInt8(value, at)
+    this.#numbers.setUint8(at, value)
   }
 
   u16(value: number): void {
@@ -52,8 +53,9 @@ export class ByteWriter {
   }
 
   u32(value: number): void {
+    assert(value >>> 0 === value, 'not an unsigned 32-bit integer')
     const at = this.#grow(4)
-    this.#buffer.writeUInt32BE(value, at)
+    this.#numbers.setUint32(at, value)
   }
 
   i32(value: number): void {

@@ -19,8 +19,9 @@ import {
   writeDescriptor,
   NO_DESCRIPTOR,
 } from './journal-record.ts'
-import { LogState, type Piece } from './log-state.ts'
+import { LogState } from './log-state.ts'
 import { NodeState } from './node-state.ts'
+import { storedPiece, type Piece } from './piece.ts'
 import { decodeEpochs, decodeHardState, encodeEpochs, encodeHardState } from './raft-fields.ts'
 
 export const CHECKPOINT_FILE = 'checkpoint'
@@ -32,6 +33,9 @@ const RELEASED_VERSION = 3
 const VERSION = 4
 const MAGIC = 0x43484350
 const HEAD_BYTES = 16
+const LOG_BYTES_USUALLY = 512
+/** A segment takes a little less. */
+const PIECE_BYTES = 52
 
 /** Where the journal continues after the checkpoint. */
 export interface JournalCursor {
@@ -61,8 +65,10 @@ function versionOf({ logs, tombstones }: NodeState): number {
 }
 
 export function encodeCheckpoint(checkpoint: Checkpoint): Uint8Array {
-  const body = new ByteWriter(4096)
   const { cursor, state } = checkpoint
+  const body = new ByteWriter(estimatedBytes(state))
+  // The head is filled in last.
+  body.bytes(new Uint8Array(HEAD_BYTES))
   const version = versionOf(state)
   body.u32(cursor.generation.number)
   body.u32(cursor.generation.salt)
@@ -78,14 +84,23 @@ export function encodeCheckpoint(checkpoint: Checkpoint): Uint8Array {
     body.string(id)
     encodeHardState(body, tombstone)
   }
-  const out = new ByteWriter(HEAD_BYTES + body.length)
-  out.u32(MAGIC)
-  out.u16(version)
-  out.u16(0)
-  out.u32(body.length)
-  out.u32(crc32c(body.view()))
-  out.bytes(body.view())
-  return out.view()
+  const bytes = body.view()
+  const head = new ByteWriter(HEAD_BYTES)
+  head.u32(MAGIC)
+  head.u16(version)
+  head.u16(0)
+  head.u32(bytes.length - HEAD_BYTES)
+  head.u32(crc32c(bytes.subarray(HEAD_BYTES)))
+  bytes.set(head.view())
+  return bytes
+}
+
+/** A checkpoint may have megabytes, and a buffer that grows to that size leaves as much garbage again. */
+function estimatedBytes({ logs }: NodeState): number {
+  let bytes = LOG_BYTES_USUALLY
+  for (const { tail, segments } of logs.values())
+    bytes += LOG_BYTES_USUALLY + (tail.length + segments.length) * PIECE_BYTES
+  return bytes
 }
 
 /** Throws FormatError on damage and on a newer version. */
@@ -150,16 +165,15 @@ function encodeLog(out: ByteWriter, log: LogState, version: number): void {
 }
 
 function encodePiece(out: ByteWriter, piece: Piece): void {
-  const { place } = piece.blob
-  assert(place !== undefined, 'a journaled piece has its place')
+  assert(piece.blobBytes > 0, 'a journaled piece has its place')
   out.i64(piece.base)
   out.i64(piece.end)
   out.u32(piece.bytes)
   out.i64(piece.maxTimestampMs)
-  out.i64(place.sequence)
-  out.i64(place.position)
-  out.u32(place.bytes)
-  out.u32(place.crc)
+  out.i64(piece.sequence)
+  out.i64(piece.position)
+  out.u32(piece.blobBytes)
+  out.u32(piece.blobCrc)
 }
 
 function decodeLog(input: ByteReader, version: number): LogState {
@@ -197,22 +211,15 @@ function decodeLog(input: ByteReader, version: number): LogState {
 }
 
 function decodePiece(input: ByteReader): Piece {
-  return {
-    base: asOffset(input.i64()),
-    end: asOffset(input.i64()),
-    bytes: input.u32(),
-    maxTimestampMs: input.i64(),
-    blob: {
-      place: {
-        sequence: input.i64(),
-        position: input.i64(),
-        bytes: input.u32(),
-        crc: input.u32(),
-      },
+  return storedPiece(
+    {
+      base: asOffset(input.i64()),
+      end: asOffset(input.i64()),
+      bytes: input.u32(),
+      maxTimestampMs: input.i64(),
     },
-    data: undefined,
-    batches: undefined,
-  }
+    { sequence: input.i64(), position: input.i64(), bytes: input.u32(), crc: input.u32() },
+  )
 }
 
 /** Undefined when there is none. Throws FormatError on damage. */

@@ -1,25 +1,34 @@
-// What goes into the journal together: one frame, and what each log is told once that is durable.
+// One group commit: its journal frame, and what each log is told once the frame is durable.
 
 import type { JournalRecord } from './journal-record.ts'
-import type { Blob, Frame } from './journal-writer.ts'
+import type { Frame } from './journal-writer.ts'
 import type { Log } from './log.ts'
 import type { Mark } from './log-op.ts'
 import type { NodeState } from './node-state.ts'
+import type { Piece } from './piece.ts'
 import type { StoredHardState } from './store.ts'
 
-/** Of one log in the group. */
-export interface Touched {
-  marks: number
+/** One log's share of a group commit. */
+export interface LogCommit {
+  readonly log: Log
+  /** The truncations and installs, in order. */
+  cuts: Mark[] | undefined
+  /** The last change, if it follows all of `cuts`. */
+  last: Mark | undefined
   hardState: StoredHardState | undefined
-  /** A truncation, install, log start or drop was among the records. */
-  files: boolean
+  /** Segment files are to be deleted, truncated or replaced afterwards. */
+  changesFiles: boolean
+  /** It only lengthened an existing tail, so the active segment is the same as before. */
+  onlyExtendsTail: boolean
 }
 
 export class CommitGroup {
   readonly frame: Frame
-  readonly touched = new Map<Log, Touched>()
+  /** A log's records are added in one go, so each log is here once. */
+  readonly commits: LogCommit[] = []
   readonly markers: (() => void)[] = []
   readonly #state: NodeState
+  #current: LogCommit | undefined
 
   constructor(frame: Frame, state: NodeState) {
     this.frame = frame
@@ -27,31 +36,45 @@ export class CommitGroup {
   }
 
   /** State is applied as the record is put into the frame. */
-  add(log: Log, record: JournalRecord, blob?: Blob): void {
-    this.frame.add(record, blob)
+  add(log: Log, record: JournalRecord): void {
+    this.frame.add(record)
     if (record.type === 'create') this.#state.add(log.state)
-    else this.#state.apply(record, blob?.piece)
+    else this.#state.apply(record)
+    this.touch(log).onlyExtendsTail = false
+  }
+
+  addAppend(log: Log, piece: Piece, data: Uint8Array, crc: number): void {
+    const { state } = log
+    const commit = this.touch(log)
+    if (state.tailBytes === 0) commit.onlyExtendsTail = false
+    this.frame.addPiece('append', state.incarnation, piece, data, crc)
+    state.append(piece)
+  }
+
+  /** The state stays: only the piece's place in the journal changes. */
+  addCopy(log: Log, piece: Piece, data: Uint8Array, crc: number): void {
+    this.frame.addPiece('copy', log.incarnation, piece, data, crc)
     this.touch(log)
   }
 
-  /** The state stays: only the place of the data changes. */
-  addCopy(log: Log, record: JournalRecord, blob: Blob): void {
-    this.frame.add(record, blob)
-    this.touch(log)
-  }
-
-  touch(log: Log): Touched {
-    let touched = this.touched.get(log)
-    if (touched === undefined) {
-      touched = { marks: 0, hardState: undefined, files: false }
-      this.touched.set(log, touched)
-      log.committing = true
+  touch(log: Log): LogCommit {
+    if (this.#current?.log === log) return this.#current
+    log.beginCommit()
+    this.#current = {
+      log,
+      cuts: undefined,
+      last: undefined,
+      hardState: undefined,
+      changesFiles: false,
+      onlyExtendsTail: true,
     }
-    return touched
+    this.commits.push(this.#current)
+    return this.#current
   }
 
   mark(log: Log, mark: Mark): void {
-    this.touch(log).marks++
-    log.durableEnd.inFlight.push(mark)
+    const commit = this.touch(log)
+    if (mark.cut) (commit.cuts ??= []).push(mark)
+    commit.last = mark.cut ? undefined : mark
   }
 }

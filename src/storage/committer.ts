@@ -9,25 +9,20 @@
 import { asOffset } from '../base/brand.ts'
 import { crc32c } from '../base/crc32c.ts'
 import type { Env } from '../env/env.ts'
-import { CommitGroup } from './commit-group.ts'
+import { CommitGroup, type LogCommit } from './commit-group.ts'
 import type { JournalWriter } from './journal-writer.ts'
 import { RECORD_BYTES_MAX } from './journal-record.ts'
 import { compoundBytes, FILES_FOLLOW, isAsItWas, opBytes } from './op-rules.ts'
 import type { JournalSlots } from './journal-slots.ts'
 import type { Log } from './log.ts'
-import {
-  leadingAppends,
-  type AppendOp,
-  type InstallOp,
-  type QueuedOp,
-  type ReplaceOp,
-  type TruncateOp,
-} from './log-op.ts'
+import type { AppendOp, InstallOp, QueuedOp, ReplaceOp, TruncateOp } from './log-op.ts'
 import type { NodeState } from './node-state.ts'
+import { dataOf } from './piece.ts'
+import { crcOfBatches } from './segment-writer.ts'
 
 /** What the committer leaves to others: everything that touches segment files. */
 export interface CommitHooks {
-  /** Writes the appends, and what of the log is in the journal only, to segments; `log.direct` is set meanwhile. */
+  /** Writes the appends, and what of the log is in the journal only, to segments. */
   writeDirect(log: Log, appends: readonly AppendOp[]): void
   /** Finds `keptBytes` for the truncation in the segment file, then wakes the log. */
   resolveCut(log: Log, op: TruncateOp): void
@@ -37,11 +32,14 @@ export interface CommitHooks {
   journalFull(bytes: number): void
   /** Truncations, installs, log starts and drops that are durable now: files may follow. */
   filesMayFollow(log: Log): void
+  /** Whether producers' appends must wait for memory. `roomChanged` ends the wait. */
+  holdsBackAppends(): boolean
   /** After each group. */
-  committed(logs: Iterable<Log>): void
+  committed(commits: readonly LogCommit[]): void
 }
 
 export class Committer {
+  readonly #clock: Env['clock']
   readonly #timers: Env['timers']
   readonly #writer: JournalWriter
   readonly #slots: JournalSlots
@@ -49,7 +47,7 @@ export class Committer {
   readonly #hooks: CommitHooks
   readonly #groupBytesMax: number
   readonly #directBytesMin: number
-  readonly #ready = new Set<Log>()
+  #ready: Log[] = []
   /** Logs with changes that have no place in the journal at the moment. */
   readonly #stalled = new Set<Log>()
   #scheduled = false
@@ -57,6 +55,7 @@ export class Committer {
   readonly #onError: (error: unknown) => void
 
   constructor(deps: {
+    readonly clock: Env['clock']
     readonly timers: Env['timers']
     readonly writer: JournalWriter
     readonly slots: JournalSlots
@@ -66,6 +65,7 @@ export class Committer {
     readonly directBytesMin: number
     readonly onError: (error: unknown) => void
   }) {
+    this.#clock = deps.clock
     this.#timers = deps.timers
     this.#writer = deps.writer
     this.#slots = deps.slots
@@ -77,7 +77,7 @@ export class Committer {
   }
 
   wake(log: Log): void {
-    this.#ready.add(log)
+    if (log.queue.schedule()) this.#ready.push(log)
     if (this.#running || this.#scheduled) return
     this.#scheduled = true
     this.#timers.soon(() => {
@@ -93,15 +93,11 @@ export class Committer {
     for (const log of stalled) this.wake(log)
   }
 
-  get stalled(): number {
-    return this.#stalled.size
-  }
-
   async #run(): Promise<void> {
     if (this.#running) return
     this.#running = true
     try {
-      while (this.#ready.size > 0) {
+      while (this.#ready.length > 0) {
         const group = this.#gather()
         if (group.frame.records > 0) await this.#writer.commit(group.frame)
         else if (group.markers.length === 0) continue
@@ -114,46 +110,64 @@ export class Committer {
 
   #gather(): CommitGroup {
     const group = new CommitGroup(this.#writer.frame(), this.#state)
-    const logs = [...this.#ready]
-    this.#ready.clear()
+    const isHeldBack = this.#hooks.holdsBackAppends()
+    const logs = this.#ready
+    this.#ready = []
     for (const log of logs) {
-      this.#takeQueue(group, log)
+      log.queue.unschedule()
+      if (this.#takeExtents(group, log) && this.#takeCopies(group, log)) {
+        const moved = log.queue.finishMove()
+        if (moved !== undefined) group.markers.push(...moved)
+        this.#takeQueue(group, log, isHeldBack)
+      }
       this.#takeHardState(group, log)
     }
     return group
   }
 
-  /** False when the log has to wait for its place. */
-  #takeQueue(group: CommitGroup, log: Log): boolean {
-    if (!this.#takeExtents(group, log)) return false
-    if (!this.#takeCopies(group, log)) return false
-    group.markers.push(...log.moved.splice(0))
+  /** Takes changes until one has to wait. */
+  #takeQueue(group: CommitGroup, log: Log, isHeldBack: boolean): void {
+    const { queue, files } = log
     let compound = false
-    while (log.queue.length > 0 && !log.direct) {
-      const op = log.queue[0]!
-      if (op.kind === 'append' && !compound && this.#goesDirect(log)) {
-        if (log.filesBusy) return true
-        const appends = leadingAppends(log.queue)
-        log.queue.splice(0, appends.length)
-        this.#hooks.writeDirect(log, appends)
-        return true
+    for (let op = queue.first; op !== undefined && !files.isDirect; op = queue.first) {
+      if (op.kind === 'append' && !compound) {
+        if (!this.#takeAppends(group, log, isHeldBack)) return
+        continue
       }
-      if (op.kind === 'append' && !compound && this.#groupIsFull(group, op)) {
-        this.#ready.add(log)
-        return true
-      }
-      const filesTaken = log.filesBusy || log.swapping !== undefined
-      if (FILES_FOLLOW[op.kind] && filesTaken) return true
-      if (op.kind === 'truncate' && !this.#resolved(log)) return true
-      if (op.kind === 'install' && log.txnIndex.isDiscarding) return true
-      if (op.kind === 'create' && !op.isFree()) return true
+      if (FILES_FOLLOW[op.kind] && (files.isBusy || files.isSwapping)) return
+      if (op.kind === 'truncate' && !this.#resolved(log)) return
+      if (op.kind === 'install' && log.txnIndex.isDiscarding) return
+      if (op.kind === 'create' && !op.isFree()) return
       const opened: boolean = compound || op.kind === 'truncate'
-      if (op.kind === 'truncate' && !this.#hasPlace(group, log, compoundBytes(log))) return false
-      if (!opened && !this.#opHasPlace(group, log, op)) return false
-      log.queue.shift()
+      if (op.kind === 'truncate' && !this.#hasPlace(group, log, compoundBytes(log))) return
+      if (!opened && op.kind !== 'marker' && !this.#hasPlace(group, log, opBytes(log, op))) return
+      queue.shift()
       if (op.kind === 'replace') this.#takeReplace(group, log, op, compound)
       else this.#take(group, log, op)
       compound = opened
+    }
+  }
+
+  /** The appends at the queue's front. False if what follows them has to wait. */
+  #takeAppends(group: CommitGroup, log: Log, isHeldBack: boolean): boolean {
+    const { queue } = log
+    if (this.#goesDirect(log)) {
+      if (!log.files.isBusy) this.#hooks.writeDirect(log, queue.takeAppends())
+      return false
+    }
+    if (isHeldBack && log.priority === 'records') {
+      this.#stalled.add(log)
+      return false
+    }
+    for (let op = queue.first; op?.kind === 'append'; op = queue.first) {
+      const bytes = group.frame.bytesWith(RECORD_BYTES_MAX, op.piece.bytes)
+      const isGroupFull = group.frame.records > 0 && bytes > this.#groupBytesMax
+      if (isGroupFull || !this.#slots.fits(bytes, false)) {
+        this.#postpone(group, log, bytes)
+        return false
+      }
+      queue.shift()
+      this.#takeAppend(group, log, op)
     }
     return true
   }
@@ -163,7 +177,7 @@ export class Committer {
     switch (op.kind) {
       case 'create':
         group.add(log, log.state.createRecord)
-        log.created = true
+        log.noteCreateJournaled()
         if (op.hasTombstone) this.#addHardState(group, log)
         return
       case 'append':
@@ -194,8 +208,7 @@ export class Committer {
         }
         group.add(log, { type: 'drop', incarnation })
         this.#filesFollow(group, log)
-        log.dropJournaled = true
-        if (log.successor !== undefined) this.wake(log.successor)
+        log.noteDropJournaled()
         return
       case 'marker':
         group.markers.push(op.reached)
@@ -206,11 +219,8 @@ export class Committer {
 
   #takeAppend(group: CommitGroup, log: Log, op: AppendOp): void {
     const { piece } = op
-    const { base, end, maxTimestampMs, bytes, data } = piece
-    const crc = (op.crc ??= crc32c(data))
-    const { incarnation } = log
-    const record = { type: 'append', incarnation, base, end, maxTimestampMs, bytes, crc } as const
-    group.add(log, record, { piece, data, crc })
+    const data = dataOf(piece)
+    group.addAppend(log, piece, data, op.checked ? crcOfBatches(data) : crc32c(data))
     group.mark(log, op)
     this.#hooks.unqueued(piece.bytes)
   }
@@ -221,11 +231,9 @@ export class Committer {
     const keptBytes = op.keptBytes ?? state.keptBytes(offset) ?? 0
     if (offset < state.fileEnd) {
       for (const segment of state.segments) {
-        if (segment.baseOffset >= offset) log.cleanup.remove.add(segment.baseOffset)
-        else if (segment.endOffset > offset) log.cleanup.cut = segment.baseOffset
+        if (segment.baseOffset >= offset) log.files.planRemoval(segment.baseOffset)
+        else if (segment.endOffset > offset) log.files.planCut(segment.baseOffset)
       }
-      const { cut, remove } = log.cleanup
-      if (cut !== undefined && remove.has(cut)) log.cleanup.cut = undefined
       this.#filesFollow(group, log)
     }
     group.add(log, {
@@ -238,9 +246,8 @@ export class Committer {
   }
 
   #takeInstall(group: CommitGroup, log: Log, op: InstallOp): void {
-    if (log.pendingHardState?.floor !== undefined) this.#addHardState(group, log)
-    for (const segment of log.state.segments) log.cleanup.remove.add(segment.baseOffset)
-    log.cleanup.cut = undefined
+    if (log.queue.hardState?.floor !== undefined) this.#addHardState(group, log)
+    for (const segment of log.state.segments) log.files.planRemoval(segment.baseOffset)
     this.#filesFollow(group, log)
     const { logStart, begin = logStart, epochs, tombstonesRemovedBelow = asOffset(0) } = op.to
     const above = begin > logStart ? { begin } : {}
@@ -263,10 +270,8 @@ export class Committer {
       op.done(false)
       return
     }
-    for (const { baseOffset } of op.replaced.slice(1)) log.cleanup.remove.add(baseOffset)
-    log.cleanup.swap = op
-    const { promise: done, resolve: end } = Promise.withResolvers<void>()
-    log.swapping = { base: first.baseOffset, done, end }
+    for (const { baseOffset } of op.replaced.slice(1)) log.files.planRemoval(baseOffset)
+    log.files.planSwap(first.baseOffset, op)
     this.#filesFollow(group, log)
     const { revision, bytes, crc, maxTimestampMs, tombstonesRemovedBelow } = op
     group.add(log, {
@@ -284,74 +289,59 @@ export class Committer {
 
   #noteRemoved(log: Log, offset: number): void {
     for (const segment of log.state.segments) {
-      if (segment.endOffset <= offset) log.cleanup.remove.add(segment.baseOffset)
+      if (segment.endOffset <= offset) log.files.planRemoval(segment.baseOffset)
     }
   }
 
   #filesFollow(group: CommitGroup, log: Log): void {
-    log.filesBarrierLsn = this.#writer.nextLsn
-    group.touch(log).files = true
+    log.files.blockUntil(this.#writer.nextLsn)
+    group.touch(log).changesFiles = true
   }
 
   #takeExtents(group: CommitGroup, log: Log): boolean {
-    if (log.extents.length === 0) return true
-    if (!this.#hasPlace(group, log, [log.extents.length * RECORD_BYTES_MAX, 0])) return false
-    for (const extent of log.extents) {
+    const { written } = log.files
+    if (written === undefined) return true
+    if (!this.#hasPlace(group, log, [written.extents.length * RECORD_BYTES_MAX, 0])) return false
+    for (const extent of written.extents) {
       const epoch = log.state.epochs.last
       group.add(log, { type: 'extent', incarnation: log.incarnation, epoch, ...extent })
     }
-    log.extents = []
-    if (log.rollWanted) log.state.roll()
-    log.rollWanted = false
-    const marks = log.extentMarks
-    log.extentMarks = []
-    for (const mark of marks) group.mark(log, mark)
+    if (log.files.isRollWanted) log.state.roll()
+    log.files.extentsJournaled()
+    if (written.mark !== undefined) group.mark(log, written.mark)
     log.tail.markClean(log.cleanBelow)
     return true
   }
 
   /** Copies of pieces so that an older journal file can go; they are control, or a full journal could not be emptied. */
   #takeCopies(group: CommitGroup, log: Log): boolean {
-    if (log.copyUpTo === 0) return true
+    const { copyUpTo } = log.queue
+    if (copyUpTo === 0) return true
     for (const piece of log.state.tail) {
-      const { data } = piece
-      const { place } = piece.blob
-      if (place === undefined || place.sequence > log.copyUpTo || data === undefined) continue
-      if (!this.#hasPlace(group, log, [RECORD_BYTES_MAX, data.length])) return false
-      const crc = crc32c(data)
-      const { incarnation } = log
-      const { base, end, maxTimestampMs, bytes } = piece
-      const record = { type: 'copy', incarnation, base, end, maxTimestampMs, bytes, crc } as const
-      // The frame gives the piece its new place when it is written.
-      group.addCopy(log, record, { piece, data, crc })
+      if (piece.sequence > copyUpTo) continue
+      if (!this.#hasPlace(group, log, [RECORD_BYTES_MAX, piece.bytes])) return false
+      const data = dataOf(piece)
+      group.addCopy(log, piece, data, crc32c(data))
     }
-    log.copyUpTo = 0
     return true
   }
 
   #takeHardState(group: CommitGroup, log: Log): void {
-    if (log.pendingHardState === undefined || !log.created) return
+    if (log.queue.hardState === undefined || !log.created) return
     if (this.#hasPlace(group, log, [RECORD_BYTES_MAX, 0])) this.#addHardState(group, log)
   }
 
   #addHardState(group: CommitGroup, log: Log): void {
-    const hardState = log.pendingHardState
+    const hardState = log.queue.takeHardState()
     if (hardState === undefined) return
-    log.pendingHardState = undefined
     group.add(log, { type: 'hard-state', incarnation: log.incarnation, hardState })
     group.touch(log).hardState = hardState
   }
 
   /** Enough new bytes to be written to the segment at once, and nothing in the way. */
   #goesDirect(log: Log): boolean {
-    if (log.inlineOnly || log.filesBarrierLsn > this.#writer.durableLsn) return false
-    let bytes = 0
-    for (const op of log.queue) {
-      if (op.kind !== 'append') break
-      bytes += op.piece.bytes
-      if (bytes >= this.#directBytesMin) return true
-    }
-    return false
+    if (log.files.isJournalOnly || log.files.barrierLsn > this.#writer.durableLsn) return false
+    return log.queue.startsWithAppends(this.#directBytesMin)
   }
 
   /** Whether every truncation of the queue knows where it cuts: they go into one frame with what lies between them. */
@@ -369,43 +359,32 @@ export class Committer {
     return true
   }
 
-  #groupIsFull(group: CommitGroup, op: AppendOp): boolean {
-    if (group.frame.records === 0) return false
-    return group.frame.bytesWith(RECORD_BYTES_MAX, op.piece.bytes) > this.#groupBytesMax
-  }
-
-  #opHasPlace(group: CommitGroup, log: Log, op: QueuedOp): boolean {
-    return (
-      op.kind === 'marker' || this.#hasPlace(group, log, opBytes(log, op), op.kind !== 'append')
-    )
-  }
-
-  /** Whether the frame can take so many bytes of records and of data more; the log waits for their place otherwise. */
+  /** Whether the frame can take so many more bytes of control records and their data. If not, the log is postponed. */
   #hasPlace(
     group: CommitGroup,
     log: Log,
     [metaBytes, dataBytes]: readonly [number, number],
-    control = true,
   ): boolean {
     const bytes = group.frame.bytesWith(metaBytes, dataBytes)
-    if (this.#slots.fits(bytes, control)) return true
-    // A frame that has something is written first: what does not fit behind it may fit into the next file.
-    if (group.frame.records > 0) {
-      this.#ready.add(log)
-    } else {
-      this.#stalled.add(log)
-      this.#hooks.journalFull(bytes)
-    }
+    if (this.#slots.fits(bytes, true)) return true
+    this.#postpone(group, log, bytes)
     return false
   }
 
+  #postpone(group: CommitGroup, log: Log, frameBytes: number): void {
+    // A frame that has records is written first: what does not fit behind it may fit into the next file.
+    if (group.frame.records > 0) return this.wake(log)
+    this.#stalled.add(log)
+    this.#hooks.journalFull(frameBytes)
+  }
+
   #settle(group: CommitGroup): void {
-    for (const log of group.touched.keys()) log.committing = false
-    for (const [log, { marks, hardState, files }] of group.touched) {
-      log.reachedDurable(marks, hardState)
-      if (files) this.#hooks.filesMayFollow(log)
+    const nowMs = this.#clock.monotonicMs()
+    for (const commit of group.commits) {
+      commit.log.endCommit(commit, nowMs)
+      if (commit.changesFiles) this.#hooks.filesMayFollow(commit.log)
     }
     for (const reached of group.markers) reached()
-    this.#hooks.committed(group.touched.keys())
+    this.#hooks.committed(group.commits)
   }
 }

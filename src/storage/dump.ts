@@ -155,8 +155,7 @@ function* dumpLog(log: LogState): Generator<string> {
     yield `  segment ${baseOffset}..${endOffset}  ${bytes} bytes  max timestamp ${maxTimestampMs}${written}`
   }
   for (const piece of log.tail) {
-    const { place } = piece.blob
-    const where = `file ${place?.sequence} at ${place?.position}`
+    const where = `file ${piece.sequence} at ${piece.position}`
     yield `  in the journal ${piece.base}..${piece.end}  ${piece.bytes} bytes, ${where}`
   }
 }

@@ -3,13 +3,10 @@
 // Invariant: the position is a prefix of the accepted log. While a truncation or an install is not durable, what was journaled before it
 // says nothing of the log as it is now, and the position stays where they left it.
 
-import { assert } from '../base/assert.ts'
 import { comparePositions, type Position } from '../base/position.ts'
 import type { Mark } from './log-op.ts'
 
 export class DurableEnd {
-  /** Journaled, not durable, oldest first. */
-  readonly inFlight: Mark[] = []
   readonly #listeners: ((durable: Position) => void)[] = []
   #position: Position
   /** Truncations and installs accepted and not durable. */
@@ -33,16 +30,12 @@ export class DurableEnd {
     if (comparePositions(this.#position, below) > 0) this.#position = below
   }
 
-  /** The oldest `count` marks in flight are durable. */
-  reached(count: number): void {
-    for (let left = count; left > 0; left--) {
-      const mark = this.inFlight.shift()
-      assert(mark !== undefined, 'a mark in flight')
-      if (mark.cut) this.#pendingCuts--
-      if (this.#pendingCuts > 0) continue
-      this.#position = mark.after
-      if (left === 1 || mark.cut) this.notify()
-    }
+  /** The change is durable. Every truncation and install must be reported, in order. */
+  reached(mark: Mark): void {
+    if (mark.cut) this.#pendingCuts--
+    if (this.#pendingCuts > 0) return
+    this.#position = mark.after
+    this.notify()
   }
 
   notify(): void {

@@ -8,7 +8,7 @@ import { FileCache } from './file-cache.ts'
 import { writeFileWhole } from './files.ts'
 import { IndexStore } from './index-store.ts'
 import { planParts, SegmentWriter } from './segment-writer.ts'
-import type { WritablePiece } from './segment-writer.ts'
+import { newPiece, type Piece } from './piece.ts'
 import { summarizeBatches } from '../records/batch-header.ts'
 import type { StoredLog } from './store.ts'
 import { SMALL_LOG, testBatch } from './testing/batches.ts'
@@ -141,7 +141,8 @@ const SCENARIOS: readonly Scenario[] = [
       const { disk } = world
       await world.do(disk.makeDirectory('/a'))
       const indexes = new IndexStore(disk, new FileCache(disk, 4), world.env.log)
-      const { bytes, batches } = piece()
+      const { bytes, memory } = piece()
+      const batches = summarizeBatches(memory)
       const segment = { directory: '/a', base: asOffset(0), intervalBytes: 1 }
       indexes.onWritten(segment, 0, batches)
       return async () => assert.ok(await indexes.seal({ ...segment, bytes }, { scan: false }))
@@ -283,18 +284,13 @@ const SCENARIOS: readonly Scenario[] = [
   },
 ]
 
-function piece(): WritablePiece {
+function piece(): Piece {
   const data = testBatch({ baseOffset: 0, epoch: 1, payloadBytes: 3000 })
-  const batches = summarizeBatches(data)
-  return {
-    base: asOffset(0),
-    end: asOffset(1),
-    bytes: data.length,
-    maxTimestampMs: 1000,
-    blob: { place: undefined },
+  return newPiece(
+    { base: asOffset(0), end: asOffset(1), bytes: data.length, maxTimestampMs: 1000 },
     data,
-    batches,
-  }
+    0,
+  )
 }
 
 /** A log whose only segment lost its end. */

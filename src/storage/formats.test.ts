@@ -81,7 +81,12 @@ test('a checkpoint of version 1', () => {
   )
   const place = { sequence: 3, position: 128, bytes: 100, crc: 99 }
   assert.deepEqual(
-    log.tail.map(({ base, end, bytes, blob }) => ({ base, end, bytes, place: blob.place })),
+    log.tail.map(({ base, end, bytes, sequence, position, blobBytes, blobCrc }) => ({
+      base,
+      end,
+      bytes,
+      place: { sequence, position, bytes: blobBytes, crc: blobCrc },
+    })),
     [{ base: 10, end: 12, bytes: 100, place }],
   )
 })

@@ -2,8 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { asLogId, asOffset } from '../base/brand.ts'
+import { crc32c } from '../base/crc32c.ts'
 import type { DiskFile } from '../env/disk.ts'
-import { readBlobs } from './journal-blobs.ts'
+import { loadTails } from './journal-blobs.ts'
+import { dataOf, storedPiece, type Piece } from './piece.ts'
 
 const MIB = 1 << 20
 
@@ -17,7 +20,7 @@ function fileOf(content: Uint8Array, reads: number[]): DiskFile {
   return { read } as Partial<DiskFile> as DiskFile
 }
 
-test('blobs come whole and on their own, in few reads, whatever their order', async () => {
+test('tails are loaded and verified in few reads, whatever their order', async () => {
   const content = Uint8Array.from({ length: 4 * MIB }, (_, i) => (i * 31 + (i >>> 8)) & 0xff)
   const reads: number[] = []
   const files = [
@@ -26,25 +29,26 @@ test('blobs come whole and on their own, in few reads, whatever their order', as
     { file: fileOf(content, reads), head: undefined },
   ]
   const at = (sequence: number, position: number, bytes: number) => {
-    return { sequence, position, bytes, crc: 0 }
+    const crc = crc32c(content.subarray(position, position + bytes))
+    const batches = { base: asOffset(0), end: asOffset(1), bytes, maxTimestampMs: 0 }
+    return storedPiece(batches, { sequence, position, bytes, crc })
   }
   const small = Array.from({ length: 1_000 }, (_, i) => at(7, 900_000 - i * 900, 10 + (i % 800)))
   const large = at(7, 1_000_000, 2 * MIB)
   const behind = at(7, 1_000_000 + 2 * MIB, 5)
-  const cut = at(8, 900, 200)
-  const gone = at(9, 0, 10)
-  const blobs = await readBlobs(files, [...small, gone, behind, cut, large])
-  for (const place of [...small, large, behind]) {
-    const { position, bytes } = place
-    const blob = blobs.get(place)
-    assert.ok(blob !== undefined)
-    assert.equal(Buffer.compare(blob, content.subarray(position, position + bytes)), 0)
-    assert.equal(blob.buffer.byteLength, bytes, 'it keeps nothing else in memory')
+  const truncated = { ...at(8, 100, 200), bytes: 150 }
+  const load = (tail: Piece[]) => loadTails([{ id: asLogId('a'), tail }], files)
+  const tail = [truncated, ...small, behind, large]
+  await load(tail)
+  for (const piece of tail) {
+    const { position, bytes } = piece
+    assert.equal(Buffer.compare(dataOf(piece), content.subarray(position, position + bytes)), 0)
   }
-  assert.equal(blobs.get(cut)?.length, 100)
-  assert.equal(blobs.has(gone), false)
-  assert.deepEqual(
-    reads.map((bytes) => bytes <= MIB),
-    [true, false, true, true],
+  assert.equal(reads.length, 3)
+  await assert.rejects(
+    load([at(8, 900, 200)]),
+    /200 bytes of a at 900 of journal file 8 are damaged/,
   )
+  await assert.rejects(load([{ ...behind, blobCrc: 1 }]), /are damaged/)
+  await assert.rejects(load([at(9, 0, 10)]), /holds offset 0 of a is missing/)
 })

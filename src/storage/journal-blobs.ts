@@ -1,57 +1,91 @@
-// Reads what a start needs of the journal's files again: the bytes that no segment has yet. There may be very many small blobs, and a
-// read for each would take longer than all the rest of a start, so those near each other are read at once.
+// Loads the tails of all logs from the journal's files during recovery. There may be very many small pieces, so neighbours in a file
+// share one read, and neighbours in a log share one buffer, which the tail cache then adopts.
 
+import { crc32c } from '../base/crc32c.ts'
 import type { DiskFile } from '../env/disk.ts'
-import type { JournalPlace } from './log-state.ts'
+import { FormatError } from './byte-io.ts'
+import type { LogState } from './log-state.ts'
+import { APPENDS_PER_CHUNK_MAX } from './log-tail.ts'
+import type { Piece } from './piece.ts'
 
 const READ_BYTES_MAX = 1 << 20
 
 interface JournalFile {
-  readonly file: DiskFile
+  readonly file: Pick<DiskFile, 'read'>
   readonly head: { readonly sequence: number } | undefined
 }
 
-/** By place, whatever is there, unchecked. Those of files that are gone are left out; one that a file's end cuts is too short. */
-export async function readBlobs(
+type Tail = Pick<LogState, 'id' | 'tail'>
+
+/** Gives every piece its bytes. Throws FormatError if any are missing or fail their CRC. */
+export async function loadTails(
+  logs: readonly Tail[],
   files: readonly JournalFile[],
-  places: readonly JournalPlace[],
-): Promise<ReadonlyMap<JournalPlace, Uint8Array>> {
-  const blobs = new Map<JournalPlace, Uint8Array>()
-  const bySequence = Map.groupBy(places, ({ sequence }) => sequence)
-  for (const { file, head } of files) {
-    if (head === undefined) continue
-    for (const run of runsOf(bySequence.get(head.sequence) ?? [])) {
-      const { from, end } = run
-      const bytes = new Uint8Array(end - from)
-      const read = bytes.subarray(0, await file.read(bytes, from))
-      for (const place of run.places) {
-        // A copy: it must not keep the memory of the others.
-        blobs.set(place, read.slice(place.position - from, endOf(place) - from))
+): Promise<void> {
+  const wanted = new Map<
+    number,
+    { readonly file: JournalFile['file']; readonly reads: Piece[][] }
+  >()
+  for (const { file, head } of files)
+    if (head !== undefined) wanted.set(head.sequence, { file, reads: [] })
+  for (const { id, tail } of logs) {
+    allocate(tail)
+    for (const piece of tail) {
+      const reads = wanted.get(piece.sequence)?.reads
+      if (reads === undefined) {
+        throw new FormatError(
+          `the journal file that holds offset ${piece.base} of ${id} is missing`,
+        )
       }
+      const read = (reads[Math.floor(piece.position / READ_BYTES_MAX)] ??= [])
+      read.push(piece)
     }
   }
-  return blobs
+  // The files are read side by side: after a power cut, every read waits for the disk.
+  const loading = [...wanted.values()].map(({ file, reads }) =>
+    loadFile(file, Object.values(reads)),
+  )
+  const damaged = (await Promise.all(loading)).find((piece) => piece !== undefined)
+  if (damaged === undefined) return
+  const { id } = logs.find(({ tail }) => tail.includes(damaged))!
+  const where = `${damaged.position} of journal file ${damaged.sequence}`
+  throw new FormatError(`${damaged.blobBytes} bytes of ${id} at ${where} are damaged`)
 }
 
-interface Run {
-  readonly from: number
-  end: number
-  readonly places: JournalPlace[]
-}
-
-/** Each spans `READ_BYTES_MAX` at most, or is one blob. */
-function runsOf(places: readonly JournalPlace[]): Run[] {
-  const runs: Run[] = []
-  for (const place of places.toSorted((one, other) => one.position - other.position)) {
-    const run = runs.at(-1)
-    if (run === undefined || endOf(place) - run.from > READ_BYTES_MAX) {
-      runs.push({ from: place.position, end: endOf(place), places: [place] })
-    } else {
-      run.places.push(place)
-      run.end = Math.max(run.end, endOf(place))
+function allocate(tail: readonly Piece[]): void {
+  for (let i = 0; i < tail.length; i += APPENDS_PER_CHUNK_MAX) {
+    const pieces = tail.slice(i, i + APPENDS_PER_CHUNK_MAX)
+    const memory = new Uint8Array(pieces.reduce((sum, { bytes }) => sum + bytes, 0))
+    let at = 0
+    for (const piece of pieces) {
+      piece.memory = memory
+      piece.at = at
+      at += piece.bytes
     }
   }
-  return runs
 }
 
-const endOf = ({ position, bytes }: JournalPlace): number => position + bytes
+/** Returns the first damaged piece, if there is one. */
+async function loadFile(
+  file: JournalFile['file'],
+  reads: readonly (readonly Piece[])[],
+): Promise<Piece | undefined> {
+  let buffer = new Uint8Array(0)
+  for (const pieces of reads) {
+    let from = Infinity
+    let to = 0
+    for (const { position, blobBytes } of pieces) {
+      from = Math.min(from, position)
+      to = Math.max(to, position + blobBytes)
+    }
+    if (buffer.length < to - from) buffer = new Uint8Array(2 * (to - from))
+    const read = buffer.subarray(0, await file.read(buffer.subarray(0, to - from), from))
+    for (const piece of pieces) {
+      const at = piece.position - from
+      const blob = read.subarray(at, at + piece.blobBytes)
+      if (blob.length < piece.blobBytes || crc32c(blob) !== piece.blobCrc) return piece
+      piece.memory.set(piece.bytes < blob.length ? blob.subarray(0, piece.bytes) : blob, piece.at)
+    }
+  }
+  return undefined
+}

@@ -16,13 +16,13 @@ import {
   type SlotHead,
 } from './journal-frame.ts'
 import { decodeRecord, type JournalRecord } from './journal-record.ts'
-import type { JournalPlace } from './log-state.ts'
+import type { JournalPlace } from './piece.ts'
 
 export interface ReadableSlot {
   readonly name: string
   /** Undefined where it can't be read. A file that was never used is not given at all. */
   readonly head: SlotHead | undefined
-  /** The whole file. */
+  /** The whole file. The bytes are valid until the next file is loaded. */
   load(): Promise<Uint8Array>
 }
 

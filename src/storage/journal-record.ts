@@ -183,7 +183,19 @@ function typeOf(record: JournalRecord): number {
   return TYPES[record.type]
 }
 
+/** Apart from the other types, so that the code for every append sees one shape of object. */
+export function encodeBytes(out: ByteWriter, record: BytesRecord): void {
+  out.u8(record.type === 'append' ? TYPES.append : TYPES.copy)
+  out.i64(record.incarnation)
+  out.i64(record.base)
+  out.i64(record.end)
+  out.i64(record.maxTimestampMs)
+  out.u32(record.bytes)
+  out.u32(record.crc)
+}
+
 export function encodeRecord(out: ByteWriter, record: JournalRecord): void {
+  if (record.type === 'append' || record.type === 'copy') return encodeBytes(out, record)
   const type = typeOf(record)
   out.u8(type)
   out.i64(record.incarnation)
@@ -204,14 +216,6 @@ export function encodeRecord(out: ByteWriter, record: JournalRecord): void {
       out.i32(record.epoch)
       out.i64(record.start)
       if (record.voters !== undefined) encodeVoters(out, record.voters)
-      return
-    case 'append':
-    case 'copy':
-      out.i64(record.base)
-      out.i64(record.end)
-      out.i64(record.maxTimestampMs)
-      out.u32(record.bytes)
-      out.u32(record.crc)
       return
     case 'extent':
       out.i32(record.epoch)

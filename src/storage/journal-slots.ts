@@ -100,6 +100,12 @@ export class JournalSlots {
     return this.#filledBytes
   }
 
+  /** About how much has been journaled since this place was written. */
+  bytesSince(place: { readonly sequence: number; readonly position: number }): number {
+    const { sequence, position } = this.#active ?? { sequence: this.#nextSequence, position: 0 }
+    return (sequence - place.sequence) * this.#fileBytes + position - place.position
+  }
+
   get canGrow(): boolean {
     return this.bytes + this.#fileBytes <= this.#bytesMax
   }

@@ -323,12 +323,16 @@ test('appends go on while old files wait for their writebacks, until the journal
 test('tails that take too much memory are written back side by side, the more the shorter they are', async () => {
   for (const [sizes, atOnce] of [
     [{ dirtyBytesMax: 4096, writebackBytes: 1 << 20 }, 16],
-    [{ dirtyBytesMax: 4096, writebackBytes: 2500 }, 5],
+    [{ dirtyBytesMax: 4096, writebackBytes: 3000 }, 5],
     [{ dirtyBytesMax: 4096, writebackBytes: 100 }, 2],
     [{ dirtyBytesMax: 1 << 20, writebackBytes: 100 }, 1],
   ] as const) {
     const world = new World()
-    const journal = { journalFileBytes: 1 << 16, journalFirstFileBytes: 1 << 16 }
+    const journal = {
+      journalFileBytes: 1 << 16,
+      journalFirstFileBytes: 1 << 16,
+      groupBytesMax: 1 << 16,
+    }
     const store = await world.open({ ...QUIET, ...journal, journalBytesMax: 1 << 20, ...sizes })
     world.disk.holds = ({ path }) => path.endsWith('.log')
     const logs = Array.from({ length: 40 }, (_, i) => create(store, `log-${i}`))

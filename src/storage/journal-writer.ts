@@ -14,19 +14,24 @@ import {
   type Generation,
   SLOT_HEAD_BYTES,
 } from './journal-frame.ts'
-import { encodeRecord, type JournalRecord } from './journal-record.ts'
+import {
+  encodeBytes,
+  encodeRecord,
+  type BytesRecord,
+  type JournalRecord,
+} from './journal-record.ts'
 import type { JournalSlots } from './journal-slots.ts'
-import type { Piece } from './log-state.ts'
+import type { Piece } from './piece.ts'
 import type { JournalMetrics } from './storage-metrics.ts'
 
 /** Blobs up to this size are copied into one buffer with the records; larger ones are written from where they lie. */
 const COPY_BYTES_MAX = 8 * 1024
-const STAGING_KEPT_BYTES = 1024 * 1024
+/** Enough for a full group. */
+const STAGING_KEPT_BYTES = 8 * 1024 * 1024
 
-export interface Blob {
+interface Blob {
   readonly piece: Piece
   readonly data: Uint8Array
-  readonly crc: number
 }
 
 /** The records of one commit group, in order; the blobs of its appends and copies, in the same order. */
@@ -54,12 +59,26 @@ export class Frame {
     return frameBytes(this.#meta.length + metaBytes, this.dataBytes + dataBytes)
   }
 
-  add(record: JournalRecord, blob?: Blob): void {
+  add(record: JournalRecord): void {
     encodeRecord(this.#meta, record)
     this.records++
-    if (blob === undefined) return
-    this.blobs.push(blob)
-    this.dataBytes += blob.data.length
+  }
+
+  /** `data` and `crc` are the piece's. It gets its position when the frame is written. */
+  addPiece(
+    type: BytesRecord['type'],
+    incarnation: number,
+    piece: Piece,
+    data: Uint8Array,
+    crc: number,
+  ): void {
+    const { base, end, maxTimestampMs, bytes } = piece
+    encodeBytes(this.#meta, { type, incarnation, base, end, maxTimestampMs, bytes, crc })
+    this.records++
+    piece.blobBytes = bytes
+    piece.blobCrc = crc
+    this.blobs.push({ piece, data })
+    this.dataBytes += bytes
   }
 }
 
@@ -71,7 +90,7 @@ export class JournalWriter {
   #previousCrc = 0
   #durableLsn: number
   #busy = false
-  #staging = Buffer.alloc(0)
+  #staging = new Uint8Array(0)
   readonly #meta = new ByteWriter(4096)
   readonly #startSequence: number
   readonly #metrics: JournalMetrics | undefined
@@ -128,7 +147,7 @@ export class JournalWriter {
   commit(frame: Frame): Promise<void> {
     assert(!this.#busy, 'one group at a time')
     this.#busy = true
-    const bytes = frame.bytes
+    const { bytes, meta } = frame
     this.#metrics?.began(bytes)
     const { slot, begun } = this.#slots.place(bytes)
     const lsn = this.#nextLsn++
@@ -140,11 +159,11 @@ export class JournalWriter {
         lsn,
         previousCrc: this.#previousCrc,
       },
-      frame.meta,
+      meta,
     )
     this.#previousCrc = head.crc
     const at = slot.position
-    this.#place(frame, slot.sequence, at)
+    this.#place(frame, slot.sequence, at + FRAME_HEAD_BYTES + meta.length)
     slot.position += bytes
     const slotHead = begun
       ? encodeSlotHead({
@@ -154,7 +173,7 @@ export class JournalWriter {
           firstLsn: lsn,
         })
       : undefined
-    const chunks = this.#chunks(frame, head.bytes, slotHead)
+    const chunks = this.#chunks(frame, { slotHead, head: head.bytes, meta })
     return this.#write(slot.file, chunks, begun ? 0 : at, lsn)
   }
 
@@ -174,24 +193,31 @@ export class JournalWriter {
     this.#durableLsn = lsn
     this.#busy = false
     while ((this.#waiting[0]?.lsn ?? Infinity) <= lsn) this.#waiting.shift()!.resolve()
-    if (this.#staging.length > STAGING_KEPT_BYTES) this.#staging = Buffer.alloc(0)
+    if (this.#staging.length > STAGING_KEPT_BYTES) this.#staging = new Uint8Array(0)
   }
 
-  #place(frame: Frame, sequence: number, frameAt: number): void {
-    let position = frameAt + FRAME_HEAD_BYTES + frame.meta.length
-    for (const blob of frame.blobs) {
-      blob.piece.blob.place = { sequence, position, bytes: blob.data.length, crc: blob.crc }
-      position += blob.data.length
+  #place(frame: Frame, sequence: number, dataAt: number): void {
+    let position = dataAt
+    for (const { piece } of frame.blobs) {
+      piece.sequence = sequence
+      piece.position = position
+      position += piece.blobBytes
     }
   }
 
   /** The frame as it goes to disk: small parts copied together, large blobs as they are. */
-  #chunks(frame: Frame, head: Uint8Array, slotHead: Uint8Array | undefined): Uint8Array[] {
-    const meta = frame.meta
+  #chunks(
+    frame: Frame,
+    {
+      slotHead,
+      head,
+      meta,
+    }: { slotHead: Uint8Array | undefined; head: Uint8Array; meta: Uint8Array },
+  ): Uint8Array[] {
     const padding = frame.bytes - FRAME_HEAD_BYTES - meta.length - frame.dataBytes
     let small = SLOT_HEAD_BYTES + head.length + meta.length + padding
     for (const { data } of frame.blobs) if (data.length <= COPY_BYTES_MAX) small += data.length
-    if (this.#staging.length < small) this.#staging = Buffer.allocUnsafe(small)
+    if (this.#staging.length < small) this.#staging = new Uint8Array(2 * small)
     const staging = this.#staging
     const chunks: Uint8Array[] = []
     let from = 0

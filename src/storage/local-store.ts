@@ -49,6 +49,7 @@ import { beginAsSuspect, endSuspicion } from './suspicion.ts'
 import { LogTail } from './log-tail.ts'
 import { TailCache } from './tail-cache.ts'
 import { stricterTombstone } from './tombstone.ts'
+import { Writebacks } from './writebacks.ts'
 
 /** A clean stop writes tails back for so long: each costs a sync, and some disks are slow. The journal keeps the rest. */
 const CLOSE_WRITEBACK_MS_MAX = 400
@@ -78,6 +79,7 @@ export class LocalStore implements Store {
   readonly #logFiles: LogFiles
   readonly #committer: Committer
   readonly #maintenance: Maintenance
+  readonly #writebacks: Writebacks
   readonly #space: Space
   readonly #rolls: SegmentRolls
   readonly #repairs: Repairs
@@ -140,23 +142,30 @@ export class LocalStore implements Store {
       clock,
       timers,
       delayMsMin: options.rollDelayMsMin,
-      writeBack: (log) => this.#maintenance.writeBack(log),
+      writeBack: (log) => this.#writebacks.request(log),
     })
-    this.#maintenance = new Maintenance({
-      disk,
+    const shared = {
       clock,
       timers,
       options,
-      writer: this.#writer,
       slots: this.#slots,
-      state: this.#state,
       files: this.#logFiles,
-      cache: this.#cache,
       space: this.#space,
-      rolls: this.#rolls,
-      committer: () => this.#committer,
       logs: () => this.#logs.values(),
       onError,
+    }
+    this.#writebacks = new Writebacks({
+      ...shared,
+      resumeAppends: () => this.#committer.roomChanged(),
+    })
+    this.#maintenance = new Maintenance({
+      ...shared,
+      disk,
+      writer: this.#writer,
+      state: this.#state,
+      writebacks: this.#writebacks,
+      rolls: this.#rolls,
+      committer: () => this.#committer,
     })
     this.#committer = this.#newCommitter(options, onError)
     this.#host = this.#newOwner()
@@ -254,13 +263,9 @@ export class LocalStore implements Store {
     )
     this.#logs.set(id, log)
     const last = [...this.#dropping].findLast((other) => other.id === id)
-    if (last !== undefined) last.successor = log
     const tombstone = stricterTombstone(this.#tombstones.get(id), options.tombstone)
     this.#tombstones.delete(id)
-    const isFree = (): boolean => last === undefined || last.dropJournaled
-    log.queue.push({ kind: 'create', isFree, hasTombstone: tombstone !== undefined })
-    if (tombstone !== undefined) log.saveHardState(tombstone)
-    this.#committer.wake(log)
+    log.enqueueCreate(last, tombstone)
     return log
   }
 
@@ -273,7 +278,6 @@ export class LocalStore implements Store {
     this.#dropping.add(log)
     this.#reads.forget(log)
     this.#rolls.forget(log)
-    log.tail.clear()
     log.enqueueDrop(tombstone)
     if (tombstone !== undefined) this.#tombstones.set(id, tombstone)
   }
@@ -334,10 +338,10 @@ export class LocalStore implements Store {
     await this.#rewrites.close()
     await this.#repairs.close()
     await this.flush()
-    this.#maintenance.stopWritebacks()
+    this.#maintenance.stopCheckpoints()
     // Tails, then index files, so that the next start has little to read.
     const untilMs = this.#env.clock.monotonicMs() + CLOSE_WRITEBACK_MS_MAX
-    await this.#maintenance.writeBackAll(untilMs)
+    await this.#writebacks.close(untilMs)
     await this.#logFiles.idle()
     // What was written counts, and the journal is at rest, once its extents are in there.
     await this.flush()
@@ -375,7 +379,7 @@ export class LocalStore implements Store {
       hooks: {
         wake: (log) => {
           this.#committer.wake(log)
-          this.#maintenance.startWritebacks()
+          this.#writebacks.start()
         },
         unqueued: (bytes) => this.#space.unqueued(bytes),
         noteFull: () => this.#space.noteFull(),
@@ -386,8 +390,9 @@ export class LocalStore implements Store {
   }
 
   #newCommitter(options: StoreOptions, onError: (error: unknown) => void): Committer {
-    const { timers } = this.#env
+    const { clock, timers } = this.#env
     return new Committer({
+      clock,
       timers,
       writer: this.#writer,
       slots: this.#slots,
@@ -405,7 +410,8 @@ export class LocalStore implements Store {
           this.#logFiles.mayFollow(log, () => this.#otherWrites(log))
           this.#repairs.changed(log)
         },
-        committed: (logs) => this.#maintenance.committed(logs),
+        holdsBackAppends: () => this.#writebacks.holdsBackAppends(),
+        committed: (commits) => this.#maintenance.committed(commits),
       },
     })
   }
@@ -413,11 +419,7 @@ export class LocalStore implements Store {
   #adopt(state: LogState, damage: readonly SegmentDamage[]): void {
     const log = this.#newLog(state, true)
     for (const each of damage) log.damages.note(each)
-    state.tail = state.tail.map((piece) => {
-      const { data, batches } = piece
-      assert(data !== undefined && batches !== undefined, 'recovery loaded the tails')
-      return { ...piece, data: log.tail.append(data, batches) }
-    })
+    for (const piece of state.tail) log.tail.adopt(piece)
     this.#logs.set(state.id, log)
     this.#rolls.adopt(log)
   }
@@ -472,10 +474,11 @@ export class LocalStore implements Store {
   async #retryFull(): Promise<boolean> {
     if (!(await this.#maintenance.tryRoom())) return false
     for (const log of this.#logs.values()) {
-      if (!log.inlineOnly) continue
-      log.inlineOnly = false
+      if (!log.files.isJournalOnly) continue
+      log.files.resumeDirectWrites()
       this.#committer.wake(log)
     }
+    this.#writebacks.freeMemory()
     return true
   }
 

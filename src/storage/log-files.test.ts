@@ -98,7 +98,7 @@ test('an index counts as whole unless its segment grew, or the log was cut, mean
     [() => {}, true],
     [(_, segment) => (segment.bytes += 100), false],
     // And grew again to what it was.
-    [(log) => log.truncations++, false],
+    [(log) => log.restartReads(), false],
   ]
   for (const [meanwhile, whole] of cases) {
     const world = new World()

@@ -1,19 +1,20 @@
 // Everything that touches the segment files of a running store: direct writes, writeback of journaled tails, the files
-// that truncations, log starts and drops leave behind. One task at a time per log (`filesBusy`).
+// that truncations, log starts and drops leave behind. One task at a time per log (`file-work.ts`).
 
 import { assert } from '../base/assert.ts'
 import { asOffset, type Offset } from '../base/brand.ts'
 import { DiskError, type Disk } from '../env/disk.ts'
 import type { Host, Logger } from '../env/env.ts'
+import { summarizeBatches } from '../records/batch-header.ts'
 import { isDiskError, unlinkIfThere } from './files.ts'
 import type { FileCache } from './file-cache.ts'
+import type { Cleanup, Written } from './file-work.ts'
 import type { IndexedSegment, IndexStore } from './index-store.ts'
 import type { Log } from './log.ts'
-import type { Cleanup } from './log-op.ts'
 import type { AppendOp, ReplaceOp, TruncateOp } from './log-op.ts'
-import type { Piece } from './log-state.ts'
 import { indexed } from './log-reads.ts'
 import type { NodeState } from './node-state.ts'
+import { adjoined, type Piece } from './piece.ts'
 import { StoreError } from './store.ts'
 import { isLogFile, parseSegmentFile, segmentFile, swapFile } from './segment-files.ts'
 import type { SegmentReader } from './segment-reader.ts'
@@ -22,7 +23,7 @@ import {
   planParts,
   type SegmentPart,
   type SegmentWriter,
-  type WritablePiece,
+  type Extent,
 } from './segment-writer.ts'
 
 export interface LogFilesHooks {
@@ -75,36 +76,33 @@ export class LogFiles {
 
   /** Large appends: to the segment first, with what of the log is only in the journal; then their extents are journaled. */
   writeDirect(log: Log, appends: readonly AppendOp[]): void {
-    log.direct = true
-    log.extentMarks = [...appends]
-    const pieces = [...log.state.tail.map(writable), ...appends.map((op) => op.piece)]
-    void this.#task(log, async () => {
-      const written = await this.#write(log, pieces)
-      log.direct = false
-      if (!written) {
-        log.inlineOnly = true
-        log.extentMarks = []
-        if (!log.dropped) log.queue.unshift(...appends)
-        else for (const { piece } of appends) this.#hooks.unqueued(piece.bytes)
-        return
+    const pieces = [...log.state.tail, ...appends.map((op) => op.piece)]
+    void this.#task(log, 'direct', async () => {
+      const extents = await this.#write(log, pieces)
+      if (extents === undefined && !log.dropped) {
+        log.files.suspendDirectWrites()
+        log.queue.putBack(appends)
+        return undefined
       }
       for (const { piece } of appends) this.#hooks.unqueued(piece.bytes)
+      return extents && { extents, mark: appends.at(-1) }
     })
   }
 
   /** Whether `writeBack` may start now. */
   canWriteBack(log: Log): boolean {
-    if (log.filesBusy || log.direct || log.dropped) return false
+    if (log.files.isBusy || log.dropped) return false
     // What was written last is still in the tail until its extents are journaled.
-    if (log.extents.length > 0) return false
-    return log.state.tail.length > 0 && log.filesBarrierLsn <= this.#hooks.durableLsn()
+    if (log.files.written !== undefined) return false
+    return log.state.tail.length > 0 && log.files.barrierLsn <= this.#hooks.durableLsn()
   }
 
   /** Writes what is in the journal only to the log's segments. Resolves when the extents wait for the journal. */
-  async writeBack(log: Log): Promise<void> {
-    const pieces = log.state.tail.map(writable)
-    await this.#task(log, async () => {
-      await this.#write(log, pieces)
+  writeBack(log: Log): Promise<void> {
+    const pieces = log.state.tail.slice()
+    return this.#task(log, 'background', async () => {
+      const extents = await this.#write(log, pieces)
+      return extents && { extents, mark: undefined }
     })
   }
 
@@ -112,14 +110,13 @@ export class LogFiles {
   resolveCut(log: Log, op: TruncateOp): void {
     const { offset } = op.to
     const segment = log.state.segments.find((s) => s.baseOffset < offset && s.endOffset > offset)
-    if (segment === undefined || log.resolving) return
-    log.resolving = true
+    if (segment === undefined || !log.files.beginResolvingCut()) return
     void this.#run(async () => {
       const end = segment.endOffset
       const found = await this.#reader.positionOf(indexed(log, segment), { offset, end })
       op.keptBytes = found.position
       if (found.damage !== undefined) log.noteDamage(found.damage)
-      log.resolving = false
+      log.files.endResolvingCut()
       this.#hooks.wake(log)
     })
   }
@@ -136,11 +133,8 @@ export class LogFiles {
       })
       return
     }
-    const { cleanup } = log
-    const { remove, cut, swap } = cleanup
-    if (remove.size === 0 && cut === undefined && swap === undefined) return
-    log.cleanup = { remove: new Set(), cut: undefined, swap: undefined }
-    void this.#task(log, () => this.#cleanUp(log, cleanup))
+    const cleanup = log.files.takeCleanup()
+    if (cleanup !== undefined) void this.#task(log, 'background', () => this.#cleanUp(log, cleanup))
   }
 
   /** Resolves when no task is running. */
@@ -169,7 +163,8 @@ export class LogFiles {
     }
   }
 
-  async #write(log: Log, pieces: readonly WritablePiece[]): Promise<boolean> {
+  /** Undefined if the disk is full. */
+  async #write(log: Log, pieces: readonly Piece[]): Promise<Extent[] | undefined> {
     const last = log.state.segments.at(-1)
     // A damaged segment gets no more: it is to be written anew as it is.
     const open =
@@ -196,15 +191,15 @@ export class LogFiles {
       if (!isDiskError(error, 'ENOSPC')) throw error
       this.#hooks.noteFull()
       await this.#writer.takeBack(log.path, parts)
-      return false
+      return undefined
     }
     this.syncs += parts.length
     for (const part of parts) {
       this.#hooks.wrote(part.bytes)
-      log.extents.push(extentOf(part))
       // `flatMap` takes many times as long.
       const batches = []
-      for (const piece of part.pieces) for (const batch of piece.batches) batches.push(batch)
+      for (const data of adjoined(part.pieces))
+        for (const batch of summarizeBatches(data)) batches.push(batch)
       this.#indexes.onWritten(
         { directory: log.path, base: part.segment, intervalBytes: log.config.indexIntervalBytes },
         part.position,
@@ -212,7 +207,7 @@ export class LogFiles {
       )
     }
     this.#sealRolled(log, parts)
-    return true
+    return parts.map(extentOf)
   }
 
   #sealRolled(log: Log, parts: readonly SegmentPart[]): void {
@@ -256,7 +251,7 @@ export class LogFiles {
     }
   }
 
-  async #cleanUp(log: Log, { remove, cut, swap }: Cleanup): Promise<void> {
+  async #cleanUp(log: Log, { remove, cut, swap }: Cleanup): Promise<undefined> {
     if (swap !== undefined) await this.#swap(log, swap)
     const live = new Set(log.state.segments.map(({ baseOffset }) => baseOffset))
     for (const base of remove) {
@@ -292,7 +287,7 @@ export class LogFiles {
    * before this is: what does not fit the old segment is no damage.
    */
   async #swap(log: Log, op: ReplaceOp): Promise<void> {
-    log.truncations++
+    log.restartReads()
     const base = op.replaced[0]!.baseOffset
     const path = segmentFile(log.path, base, 'log')
     await this.#disk.rename(swapFile(log.path, base, op.revision), path)
@@ -302,18 +297,20 @@ export class LogFiles {
     for (const { baseOffset } of op.replaced) log.damages.healed(baseOffset)
     // Above a truncation or an install that waits for this swap, memory has other batches than the file, and nothing else has them.
     log.tail.forget(asOffset(Math.min(op.replaced.at(-1)!.endOffset, log.cleanBelow)))
-    log.truncations++
-    log.swapping?.end()
-    log.swapping = undefined
+    log.restartReads()
+    log.files.endSwap()
     op.done(true)
   }
 
   /** Runs alone on the log's files; the log is woken afterwards. */
-  #task(log: Log, body: () => Promise<void>): Promise<void> {
-    log.filesBusy = true
+  #task(
+    log: Log,
+    kind: 'direct' | 'background',
+    body: () => Promise<Written | undefined>,
+  ): Promise<void> {
+    log.files.beginTask(kind)
     return this.#run(async () => {
-      await body()
-      log.filesBusy = false
+      log.files.endTask(await body())
       this.#hooks.wake(log)
     })
   }
@@ -335,10 +332,4 @@ export async function listIfThere(disk: Disk, path: string): Promise<string[] | 
     if (isDiskError(error, 'ENOENT')) return undefined
     throw error
   }
-}
-
-function writable(piece: Piece): WritablePiece {
-  if (piece.data === undefined || piece.batches === undefined)
-    throw new Error('internal error: the data to write to a segment is not in memory')
-  return piece as WritablePiece
 }

@@ -4,7 +4,7 @@ import type { Offset } from '../base/brand.ts'
 import type { EpochStart } from '../base/epoch-table.ts'
 import type { Position } from '../base/position.ts'
 import type { SegmentState } from './log-state.ts'
-import type { WritablePiece } from './segment-writer.ts'
+import type { Piece } from './piece.ts'
 import type { StoredHardState, StoredInstall } from './store.ts'
 
 /** What the log's durable position becomes once the change is durable, unless a truncation is pending then. */
@@ -24,9 +24,9 @@ export interface CreateOp {
 
 export interface AppendOp extends Mark {
   readonly kind: 'append'
-  readonly piece: WritablePiece
-  /** Of the piece, once it is known. */
-  crc: number | undefined
+  readonly piece: Piece
+  /** See `AppendOptions.checked`. */
+  readonly checked: boolean
 }
 
 export interface EpochStartOp extends Mark {
@@ -90,22 +90,3 @@ export type QueuedOp =
   | ReplaceOp
   | DropOp
   | MarkerOp
-
-/** The queue's leading appends: what could be written to a segment together. */
-export function leadingAppends(queue: readonly QueuedOp[]): AppendOp[] {
-  const appends: AppendOp[] = []
-  for (const op of queue) {
-    if (op.kind !== 'append') break
-    appends.push(op)
-  }
-  return appends
-}
-
-/** What files must follow. */
-export interface Cleanup {
-  /** Segments that go. */
-  readonly remove: Set<Offset>
-  /** The one whose file is cut. */
-  cut: Offset | undefined
-  swap: ReplaceOp | undefined
-}

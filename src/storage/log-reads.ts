@@ -67,8 +67,9 @@ export class LogReads {
       for (const segment of log.state.segments.slice()) {
         if (segment.maxTimestampMs < timestampMs || segment.baseOffset >= memoryFrom) continue
         if (segment.endOffset <= log.localStart || segment.baseOffset >= log.cleanBelow) continue
-        if (log.swapping?.base === segment.baseOffset) {
-          await log.swapping.done
+        const swap = log.files.swapOf(segment.baseOffset)
+        if (swap !== undefined) {
+          await swap
           break
         }
         found = await this.#seekIn(log, segment, timestampMs)
@@ -167,7 +168,8 @@ export class LogReads {
       }
       const wanted = { from: request.from, below: asOffset(below), maxBytes: request.maxBytes }
       // Its file is about to be another one.
-      if (log.swapping?.base === segment.baseOffset) await log.swapping.done
+      const swap = log.files.swapOf(segment.baseOffset)
+      if (swap !== undefined) await swap
       else {
         const result = await this.#tryRead(log, segment, wanted)
         if (result !== undefined) return result
@@ -303,11 +305,11 @@ function cutSince(log: Log, segment: SegmentState): () => boolean {
  * them: it gets one from there on.
  */
 function fillerFrom(from: Offset, read: StoredBytes): StoredBytes {
-  const [first, ...others] = read.chunks
+  const first = read.chunks[0]
   if (first === undefined || baseOffsetAt(first, 0) >= from || !isFillerAt(first, 0)) return read
   const filler = fillerBatch(from, lastOffsetAt(first, 0), leaderEpochAt(first, 0))
   const rest = first.subarray(batchBytesAt(first, 0))
-  const chunks = [filler, ...(rest.length > 0 ? [rest] : []), ...others]
+  const chunks = [filler, ...(rest.length > 0 ? [rest] : []), ...read.chunks.slice(1)]
   return { ...read, chunks }
 }
 

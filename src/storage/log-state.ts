@@ -13,7 +13,7 @@ import { asLocalStart, asOffset, type LocalStart, type LogId, type Offset } from
 import { EpochTable, epochStartOf } from '../base/epoch-table.ts'
 import type { Position } from '../base/position.ts'
 import type { VoterSet } from '../base/voter-set.ts'
-import type { BatchSummary } from '../records/batch-header.ts'
+import { summarizeBatches } from '../records/batch-header.ts'
 import type {
   BytesRecord,
   CreateRecord,
@@ -23,6 +23,7 @@ import type {
   ReplaceRecord,
   TruncateRecord,
 } from './journal-record.ts'
+import { dataOf, type Piece } from './piece.ts'
 import type { StoredHardState, LogConfig } from './store.ts'
 
 export interface SegmentState {
@@ -41,28 +42,6 @@ export interface SegmentState {
   indexed: boolean
   /** Closed by `segment.ms`: it gets no more records, even while it is the last one. Not journaled. */
   rolled?: boolean
-}
-
-/** Where a blob lies in the journal. `bytes` and `crc` are those of the whole blob, also after a truncation cut the piece. */
-export interface JournalPlace {
-  readonly sequence: number
-  readonly position: number
-  readonly bytes: number
-  readonly crc: number
-}
-
-/** Whole batches, appended together. */
-export interface Piece {
-  readonly base: Offset
-  /** Exclusive. */
-  readonly end: Offset
-  readonly bytes: number
-  readonly maxTimestampMs: number
-  /** Shared with what a truncation leaves of the piece, so that both learn of a copy. */
-  readonly blob: { place: JournalPlace | undefined }
-  /** Absent only while recovery has not loaded it yet. */
-  readonly data: Uint8Array | undefined
-  readonly batches: readonly BatchSummary[] | undefined
 }
 
 export class LogState {
@@ -149,11 +128,11 @@ export class LogState {
         return
       case 'append':
         assert(piece !== undefined, 'an append has its piece')
-        this.#append(record, piece)
+        this.append(piece)
         return
       case 'copy':
-        assert(piece?.blob.place !== undefined, 'a copy has a place')
-        this.#copy(record, piece.blob.place)
+        assert(piece !== undefined, 'a copy has its piece')
+        this.#copy(piece)
         return
       case 'extent':
         this.#extent(record)
@@ -184,9 +163,8 @@ export class LogState {
     }
     const piece = this.tail.find((p) => p.base < offset && p.end > offset)
     if (piece === undefined) return 0
-    assert(piece.batches !== undefined, 'pieces of a running store know their batches')
     let kept = 0
-    for (const batch of piece.batches) {
+    for (const batch of summarizeBatches(dataOf(piece))) {
       if (batch.baseOffset >= offset) break
       assert(
         batch.lastOffset < offset,
@@ -197,12 +175,13 @@ export class LogState {
     return kept
   }
 
-  #append(record: BytesRecord, piece: Piece): void {
-    assert(this.#mayBeginAt(record), () => `append at ${record.base}, the end is ${this.endOffset}`)
-    assert(record.end > record.base, 'an append has records')
+  /** Applies an append record. */
+  append(piece: Piece): void {
+    assert(this.#mayBeginAt(piece), () => `append at ${piece.base}, the end is ${this.endOffset}`)
+    assert(piece.end > piece.base, 'an append has records')
     this.tail.push(piece)
     this.tailBytes += piece.bytes
-    this.endOffset = record.end
+    this.endOffset = piece.end
   }
 
   /** At the end; in a log that was installed and is empty, with the batch inside of which it starts. */
@@ -214,13 +193,10 @@ export class LogState {
     )
   }
 
-  #copy(record: BytesRecord, place: JournalPlace): void {
-    const piece = this.tail.find((p) => p.base === record.base)
-    assert(
-      piece !== undefined && piece.end === record.end,
-      () => `copy of ${record.base}, which is no tail`,
-    )
-    piece.blob.place = place
+  #copy(copy: Piece): void {
+    const i = this.tail.findIndex(({ base }) => base === copy.base)
+    assert(this.tail[i]?.end === copy.end, () => `copy of ${copy.base}, which is no tail`)
+    this.tail[i] = copy
   }
 
   #extent(record: ExtentRecord): void {
@@ -288,16 +264,10 @@ export class LogState {
     this.tailBytes -= piece.bytes
     if (piece.base >= offset) return
     assert(keptBytes > 0 && keptBytes < piece.bytes, 'a cut piece keeps whole batches')
-    const batches = piece.batches?.filter((batch) => batch.baseOffset < offset)
-    this.tail.push({
-      base: piece.base,
-      end: offset,
-      bytes: keptBytes,
-      maxTimestampMs: piece.maxTimestampMs,
-      blob: piece.blob,
-      data: piece.data?.subarray(0, keptBytes),
-      batches,
-    })
+    // In place: the frame that is being filled may have yet to give the piece its position.
+    piece.end = offset
+    piece.bytes = keptBytes
+    this.tail.push(piece)
     this.tailBytes += keptBytes
   }
 

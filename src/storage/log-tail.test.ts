@@ -5,6 +5,7 @@ import { asOffset } from '../base/brand.ts'
 import { BATCH_HEADER_BYTES, type BatchSummary } from '../records/batch-header.ts'
 import type { StoredBytes } from './store.ts'
 import { LogTail } from './log-tail.ts'
+import { dataOf } from './piece.ts'
 import { TailCache } from './tail-cache.ts'
 
 type Step =
@@ -88,7 +89,7 @@ class Pair {
       return batch
     })
     const was = Buffer.concat(added.map((batch) => batch.data))
-    const kept = this.tail.append(new Uint8Array(was), added)
+    const kept = dataOf(this.tail.append(new Uint8Array(was), added))
     this.written.push({ end: this.end, kept, was })
     return kept
   }
@@ -184,7 +185,7 @@ test('small appends share chunks, and cost little more than their bytes once the
   const pair = new Pair(cache)
   for (let i = 0; i < 2_000; i++) pair.append([1])
   const bytes = pair.batches.reduce((sum, batch) => sum + batch.bytes, 0)
-  assert.ok(cache.bytes > 5 * bytes, 'each of them has objects until it is in a segment')
+  assert.ok(cache.bytes > 4 * bytes, 'each of them has objects until it is in a segment')
   pair.tail.markClean(asOffset(1_999))
   assert.ok(cache.heldBytes > 0, 'the last one is not clean')
   pair.tail.markClean(asOffset(2_000))
@@ -196,6 +197,8 @@ test('a quiet log takes no room for appends that may never come', () => {
   const cache = new TailCache(0)
   const pair = new Pair(cache)
   for (let i = 0; i < 2_000; i++) pair.append([1])
+  pair.tail.markClean(asOffset(pair.end))
+  pair.append([1])
   pair.tail.markClean(asOffset(pair.end))
   pair.append([1])
   assert.ok(cache.bytes < 2_000, `${cache.bytes} bytes`)

@@ -9,13 +9,18 @@ import {
   maxTimestampAt,
   type BatchSummary,
 } from '../records/batch-header.ts'
+import { newPiece, type Piece } from './piece.ts'
 import type { ReadRequest, StoredBytes } from './store.ts'
 import { type TailCache, TailChunk } from './tail-cache.ts'
 
 /** A chunk is made for several appends only up to this size. */
 const SHARED_BYTES_MAX = 64 * 1024
+/** A log's chunks reach this size after a few appends: a buffer costs more CPU time than the appends that fill a smaller one. */
+const SMALL_CHUNK_BYTES = 8 * 1024
+/** With fewer, too much of a chunk would stay unused. */
+const APPENDS_PER_CHUNK_MIN = 3
 /** A read walks through the batches of a chunk to find its first. */
-const APPENDS_PER_CHUNK_MAX = 64
+export const APPENDS_PER_CHUNK_MAX = 96
 /** A larger append stays where it is: a few such buffers would fill the pool. */
 const COPIED_BYTES_MAX = 2 * 1024 * 1024
 
@@ -28,21 +33,45 @@ export class LogTail {
   #heldFrom = 0
   /** So many bytes were appended since something became clean. */
   #newBytes = 0
+  /** The value of `#newBytes` before that. */
+  #earlierBytes = 0
 
   constructor(cache: TailCache) {
     this.#cache = cache
   }
 
-  /** Returns the bytes as they are kept here. They stay so until `markClean` has passed them. */
-  append(data: Uint8Array, batches: readonly BatchSummary[]): Uint8Array {
-    const chunk = this.#chunkFor(data, batches[0]!.baseOffset)
-    const at = chunk.to
-    if (chunk.isPooled) chunk.memory.set(data, at)
-    chunk.to += data.length
-    chunk.end = asOffset(batches.at(-1)!.lastOffset + 1)
-    this.#newBytes += data.length
+  /** The piece's memory stays unchanged until `markClean` has passed it. */
+  append(data: Uint8Array, batches: readonly BatchSummary[]): Piece {
+    const base = batches[0]!.baseOffset
+    const end = asOffset(batches[batches.length - 1]!.lastOffset + 1)
+    let maxTimestampMs = -1
+    for (const batch of batches) maxTimestampMs = Math.max(maxTimestampMs, batch.maxTimestampMs)
+    const chunk = this.#chunkFor(data, base)
+    if (chunk.isPooled) chunk.memory.set(data, chunk.to)
+    const piece = newPiece(
+      { base, end, bytes: data.length, maxTimestampMs },
+      chunk.memory,
+      chunk.to,
+    )
+    this.#extend(chunk, piece)
+    return piece
+  }
+
+  /** Takes over the next piece that recovery loaded, without copying it. Pieces that share memory fill it from its start. */
+  adopt(piece: Piece): void {
+    const { base, memory } = piece
+    const last = this.#chunks.at(-1)
+    this.#extend(
+      last?.memory === memory ? last : this.#addChunk(base, { memory, isPooled: false }),
+      piece,
+    )
+  }
+
+  #extend(chunk: TailChunk, { bytes, end }: Piece): void {
+    chunk.to += bytes
+    chunk.end = end
+    this.#newBytes += bytes
     this.#cache.appended(chunk)
-    return chunk.memory.subarray(at, chunk.to)
   }
 
   #chunkFor(data: Uint8Array, base: Offset): TailChunk {
@@ -51,20 +80,31 @@ export class LogTail {
     if (isOpen && last.to + data.length <= last.memory.length) return last
     const isPooled = data.length <= COPIED_BYTES_MAX
     const memory = isPooled ? this.#cache.pool.take(this.#roomFor(data.length)) : data
-    const chunk = new TailChunk(base, { memory, isPooled }, this.#evictTo)
+    return this.#addChunk(base, { memory, isPooled })
+  }
+
+  #addChunk(base: Offset, place: Pick<TailChunk, 'memory' | 'isPooled'>): TailChunk {
+    const chunk = new TailChunk(base, place, this.#evictTo)
     this.#cache.hold(chunk)
     this.#chunks.push(chunk)
     return chunk
   }
 
-  /** The room for further appends grows with what the log has got lately, so thousands of quiet logs take little. */
+  /**
+   * The space for further appends grows with what the log has got lately, so thousands of quiet logs take little. Shared chunks are
+   * powers of two, so that the pool can give one log what another has used.
+   */
   #roomFor(bytes: number): number {
-    const appends = Math.floor(Math.min(this.#newBytes / 2, SHARED_BYTES_MAX) / bytes)
-    return bytes * Math.max(1, Math.min(appends, APPENDS_PER_CHUNK_MAX))
+    const recentBytes = this.#newBytes + this.#earlierBytes
+    const wanted = Math.max(Math.min(2 * recentBytes, SMALL_CHUNK_BYTES), recentBytes / 8)
+    const allowed = Math.min(wanted, SHARED_BYTES_MAX, bytes * APPENDS_PER_CHUNK_MAX)
+    const shared = (1 << 30) >>> (Math.clz32(allowed) - 1)
+    return shared >= APPENDS_PER_CHUNK_MIN * bytes ? shared : bytes
   }
 
   /** Everything below `offset` is in a segment file now, and no write has its bytes any more. */
   markClean(offset: Offset): void {
+    this.#earlierBytes = this.#newBytes
     this.#newBytes = 0
     // One after the other: a chunk that becomes clean may evict others, and so move those that stay.
     while ((this.#chunks[this.#heldFrom]?.end ?? Infinity) <= offset) {
@@ -129,12 +169,26 @@ export class LogTail {
     return this.#chunks[this.#from]?.base
   }
 
-  /** Undefined when `from` is not in memory. */
+  /** Undefined when `from` is not in memory. `from` must be less than `below`. */
   read(request: ReadRequest): StoredBytes | undefined {
+    const last = this.#chunks.at(-1)
+    if (last === undefined || request.from < last.base || request.from >= last.end)
+      return this.#readChunks(request)
+    // Followers and consumers without lag read from the newest chunk alone.
+    const { at, bytes, next } = partOf(last, request, request.maxBytes, true)
+    return {
+      chunks: [last.memory.subarray(at, at + bytes)],
+      bytes,
+      next,
+      release: this.#cache.lend(last),
+    }
+  }
+
+  #readChunks(request: ReadRequest): StoredBytes | undefined {
     let i = this.#find(request.from)
     if (i === undefined) return undefined
     const chunks: Uint8Array[] = []
-    const lent: TailChunk[] = []
+    const releases: (() => void)[] = []
     let bytes = 0
     let next = request.from
     for (; i < this.#chunks.length; i++) {
@@ -142,13 +196,16 @@ export class LogTail {
       const part = partOf(chunk, request, request.maxBytes - bytes, bytes === 0)
       if (part.bytes > 0) {
         chunks.push(chunk.memory.subarray(part.at, part.at + part.bytes))
-        lent.push(chunk)
+        releases.push(this.#cache.lend(chunk))
         bytes += part.bytes
         next = part.next
       }
       if (!part.whole) break
     }
-    return { chunks, bytes, next, release: this.#cache.lend(lent) }
+    const release = (): void => {
+      for (const each of releases) each()
+    }
+    return { chunks, bytes, next, release }
   }
 
   /** The first batch at or above `from` whose max timestamp is at least `timestampMs`. */

@@ -1,10 +1,7 @@
 // One log as its users see it: the accepted state, which moves at once, and the queue of changes that the committer takes
 // into the journal. The journaled state is beside it (`state`, see log-state.ts) and lags behind.
 //
-// Invariants:
-// - accepted state = journaled state + `extents` in flight + `queue`, applied in order;
-// - while `filesBusy`, a task owns the log's files, and no truncation, log start, release or drop is journaled;
-// - while `direct`, the appends of the queue's front are being written to a segment, and nothing later is journaled.
+// Invariant: accepted state = journaled state + direct writes (`files`) + `queue`, applied in order.
 
 import { assert } from '../base/assert.ts'
 import {
@@ -22,7 +19,10 @@ import { type BatchSummary } from '../records/batch-header.ts'
 import { AcceptedStarts } from './accepted-starts.ts'
 import { splitBatches } from './append-parts.ts'
 import { copyEpochs, type LogState, type SegmentState } from './log-state.ts'
-import type { Cleanup, QueuedOp, Mark, Replacement } from './log-op.ts'
+import type { LogCommit } from './commit-group.ts'
+import { FileWork } from './file-work.ts'
+import type { QueuedOp, Replacement } from './log-op.ts'
+import { LogQueue } from './log-queue.ts'
 import type { SegmentDamage } from './find-damage.ts'
 import { checkContiguous, checkCut, checkInstall } from './log-checks.ts'
 import { DurableEnd } from './durable-end.ts'
@@ -31,7 +31,6 @@ import { positionBelow } from './position-below.ts'
 import { hasVoters } from './raft-fields.ts'
 import type { LogOwner } from './log-owner.ts'
 import type { LogReads } from './log-reads.ts'
-import { crcOfBatches, type Extent, type WritablePiece } from './segment-writer.ts'
 import { priorityOfAppend } from './space.ts'
 import type { LogTail } from './log-tail.ts'
 import {
@@ -58,6 +57,9 @@ export class Log implements StoredLog {
   readonly path: string
   readonly priority: LogPriority
   readonly tail: LogTail
+  readonly queue = new LogQueue()
+  readonly files = new FileWork()
+  readonly damages: LogDamage
   readonly snapshots: Snapshots
   readonly txnIndex: TxnIndexFiles
   readonly #host: LogOwner
@@ -70,46 +72,15 @@ export class Log implements StoredLog {
   #durableHardState: StoredHardState
   #closed: string | undefined
   #revision = 0
-  readonly durableEnd: DurableEnd
-
-  /** Accepted, not journaled. */
-  readonly queue: QueuedOp[] = []
-  pendingHardState: StoredHardState | undefined
-  /** Segment writes that are done and synced, to be journaled next, and the marks of the appends among them. */
-  extents: Extent[] = []
-  extentMarks: Mark[] = []
-  direct = false
-  filesBusy = false
-  /** The file position of the truncation at the queue's front is being looked up. */
-  resolving = false
-  /** Files may be written once the journal is durable up to here: a truncation or log start before it must hold. */
-  filesBarrierLsn = 0
-  /** Files to remove or cut, once `filesBarrierLsn` is durable. */
-  cleanup: Cleanup = { remove: new Set(), cut: undefined, swap: undefined }
-  /** A replacement that is journaled: its file is not in its place yet. */
-  swapping:
-    | { readonly base: Offset; readonly done: Promise<void>; readonly end: () => void }
-    | undefined
-  /** Appends go to the journal whatever their size: the file system refused a segment write. */
-  inlineOnly = false
-  /** Pieces in journal files up to this sequence are to be copied forward. */
-  copyUpTo = 0
-  /** Told once the copies asked for, and the extents waiting, are durable, whatever the queue waits for. */
-  moved: (() => void)[] = []
-  /** Records of this log are in the group that is being written. */
-  committing = false
-  created: boolean
-  dropped = false
-  /** The drop has its place in the journal. */
-  dropJournaled = false
-  /** The next incarnation of the id, if it is already there. */
-  successor: Log | undefined
-  lastAppendMs = 0
-  /** The active segment is to be closed as soon as the next write to it is journaled. */
-  rollWanted = false
-  /** Grows with every truncation and install: a read that overlapped one starts over. */
-  truncations = 0
-  readonly damages: LogDamage
+  readonly #durableEnd: DurableEnd
+  /** Records of this log are in the frame that is being written. */
+  #isCommitting = false
+  #lastCommitMs = 0
+  #created: boolean
+  #drop: 'accepted' | 'journaled' | undefined
+  /** The next incarnation of the id, whose creation waits for this one's drop. */
+  #successor: Log | undefined
+  #truncations = 0
 
   constructor(
     state: LogState,
@@ -132,12 +103,12 @@ export class Log implements StoredLog {
     this.#reads = deps.reads
     this.#config = state.config
     this.#end = state.end
-    this.durableEnd = new DurableEnd(state.end)
+    this.#durableEnd = new DurableEnd(state.end)
     this.#epochs = copyEpochs(state.epochs)
     this.#starts = new AcceptedStarts(state)
     this.#hardState = state.hardState
     this.#durableHardState = state.hardState
-    this.created = deps.created
+    this.#created = deps.created
     this.damages = new LogDamage(this.#starts)
     this.snapshots = deps.snapshots(this, deps.path)
     this.txnIndex = deps.txnIndex
@@ -168,7 +139,7 @@ export class Log implements StoredLog {
   }
 
   get durable(): Position {
-    return this.durableEnd.position
+    return this.#durableEnd.position
   }
 
   get epochs(): EpochTable {
@@ -207,7 +178,7 @@ export class Log implements StoredLog {
     const { term, votedFor, suspect } = state
     // Voters cannot change below that level, so the floor protects nothing there.
     this.#hardState = this.#host.level() >= Level.MEMBERSHIP ? state : { term, votedFor, suspect }
-    this.pendingHardState = this.#hardState
+    this.queue.putHardState(this.#hardState)
     this.#host.wake(this)
   }
 
@@ -230,26 +201,19 @@ export class Log implements StoredLog {
     checkContiguous(this, batches, summary)
     const priority = priorityOfAppend(this.priority, batches)
     this.#host.admit(batches.length, priority, replicated ? 'replicated' : 'new')
-    for (const part of splitBatches(batches, summary, this.#config.segmentBytes)) {
-      const bytes = this.tail.append(part.bytes, part.batches)
-      const end = asOffset(part.batches.at(-1)!.lastOffset + 1)
-      let maxTimestampMs = -1
-      for (const batch of part.batches)
-        maxTimestampMs = Math.max(maxTimestampMs, batch.maxTimestampMs)
-      const piece: WritablePiece = {
-        base: part.batches[0]!.baseOffset,
-        end,
-        bytes: bytes.length,
-        maxTimestampMs,
-        blob: { place: undefined },
-        data: bytes,
-        batches: part.batches,
-      }
-      this.#end = { epoch: this.#end.epoch, offset: end }
-      this.#host.queued(bytes.length)
-      const crc = checked ? crcOfBatches(piece) : undefined
-      this.#push({ kind: 'append', piece, crc, after: this.#end, cut: false })
+    const { segmentBytes } = this.#config
+    if (summary.length === 1 || batches.length <= segmentBytes)
+      return this.#appendPiece(batches, summary, checked)
+    for (const part of splitBatches(batches, summary, segmentBytes)) {
+      this.#appendPiece(part.bytes, part.batches, checked)
     }
+  }
+
+  #appendPiece(batches: Uint8Array, summary: readonly BatchSummary[], checked: boolean): void {
+    const piece = this.tail.append(batches, summary)
+    this.#end = { epoch: this.#end.epoch, offset: piece.end }
+    this.#host.queued(piece.bytes)
+    this.#push({ kind: 'append', piece, checked, after: this.#end, cut: false })
   }
 
   truncate(to: Position): void {
@@ -258,10 +222,10 @@ export class Log implements StoredLog {
     this.#epochs.truncate(to)
     const after = { epoch: this.#epochs.last, offset: to.offset }
     this.#end = after
-    this.truncations++
+    this.#truncations++
     this.tail.truncate(to.offset)
     this.damages.truncate(to.offset)
-    this.durableEnd.cut(positionBelow(this.#epochs, after))
+    this.#durableEnd.cut(positionBelow(this.#epochs, after))
     this.#push({ kind: 'truncate', to, keptBytes: undefined, after, cut: true })
   }
 
@@ -276,9 +240,9 @@ export class Log implements StoredLog {
     for (const entry of epochs) this.#epochs.add(entry)
     this.#starts.beginAnew(logStart, begin)
     this.#end = { epoch: this.#epochs.last, offset: begin }
-    this.truncations++
+    this.#truncations++
     this.tail.clear()
-    this.durableEnd.cut({ epoch: NO_EPOCH, offset: asOffset(0) })
+    this.#durableEnd.cut({ epoch: NO_EPOCH, offset: asOffset(0) })
     const discarded = this.txnIndex.discard()
     if (this.txnIndex.isDiscarding) void discarded.then(() => this.#host.wake(this))
     this.#push({ kind: 'install', to, after: this.#end, cut: true })
@@ -341,7 +305,7 @@ export class Log implements StoredLog {
   }
 
   onDurable(listener: (durable: Position) => void): void {
-    this.durableEnd.listen(listener)
+    this.#durableEnd.listen(listener)
   }
 
   read(request: ReadRequest): StoredBytes | Promise<StoredBytes> {
@@ -362,11 +326,62 @@ export class Log implements StoredLog {
     this.#host.roll(this)
   }
 
-  /** Called by the committer once the oldest `count` marks in flight are durable, and the hard state if it was among them. */
-  reachedDurable(count: number, hardState: StoredHardState | undefined): void {
+  beginCommit(): void {
+    assert(!this.#isCommitting, 'a log takes part in a group commit once')
+    this.#isCommitting = true
+  }
+
+  /** The frame is durable. */
+  endCommit({ cuts, last, hardState }: LogCommit, nowMs: number): void {
+    this.#isCommitting = false
+    this.#lastCommitMs = nowMs
     if (hardState !== undefined) this.#durableHardState = hardState
-    if (count === 0 && hardState !== undefined) this.durableEnd.notify()
-    this.durableEnd.reached(count)
+    if (cuts !== undefined) for (const cut of cuts) this.#durableEnd.reached(cut)
+    if (last !== undefined) this.#durableEnd.reached(last)
+    else if (cuts === undefined && hardState !== undefined) this.#durableEnd.notify()
+  }
+
+  get lastCommitMs(): number {
+    return this.#lastCommitMs
+  }
+
+  /** Grows with every truncation, install and swap of a file. A read that overlapped one starts over. */
+  get truncations(): number {
+    return this.#truncations
+  }
+
+  restartReads(): void {
+    this.#truncations++
+  }
+
+  /** `predecessor`: the id's last incarnation, if its drop is not durable yet. */
+  enqueueCreate(predecessor: Log | undefined, tombstone: StoredHardState | undefined): void {
+    if (predecessor !== undefined) predecessor.#successor = this
+    const isFree = (): boolean => predecessor === undefined || predecessor.dropJournaled
+    this.#push({ kind: 'create', isFree, hasTombstone: tombstone !== undefined })
+    if (tombstone !== undefined) this.saveHardState(tombstone)
+  }
+
+  /** Whether its creation is journaled. */
+  get created(): boolean {
+    return this.#created
+  }
+
+  noteCreateJournaled(): void {
+    this.#created = true
+  }
+
+  get dropped(): boolean {
+    return this.#drop !== undefined
+  }
+
+  get dropJournaled(): boolean {
+    return this.#drop === 'journaled'
+  }
+
+  noteDropJournaled(): void {
+    this.#drop = 'journaled'
+    if (this.#successor !== undefined) this.#host.wake(this.#successor)
   }
 
   /** No further call is served. */
@@ -375,19 +390,20 @@ export class Log implements StoredLog {
   }
 
   /**
-   * What waits for a place in the journal needs none any more, but for the creation: on a full disk there may never be
-   * one. Who waits for it waits for the drop.
+   * Discards the queued changes except the creation, because a full disk may never have journal space for them. Callers of `settled`
+   * wait for the drop instead.
    */
   enqueueDrop(tombstone: StoredHardState | undefined): void {
-    this.dropped = true
-    const waiting = this.queue.splice(0)
+    this.#drop = 'accepted'
+    this.tail.clear()
+    const waiting = this.queue.takeAll()
     for (const op of waiting) {
       if (op.kind === 'append') this.#host.queued(-op.piece.bytes)
       if (op.kind === 'replace') op.done(false)
+      if (op.kind === 'create') this.queue.push(op)
     }
-    this.queue.push(...waiting.filter((op) => op.kind === 'create'))
     this.#push({ kind: 'drop', tombstone })
-    this.queue.push(...waiting.filter((op) => op.kind === 'marker'))
+    for (const op of waiting) if (op.kind === 'marker') this.queue.push(op)
     this.shut(`log ${this.id} was dropped`)
   }
 
@@ -397,18 +413,15 @@ export class Log implements StoredLog {
   }
 
   settled(): Promise<void> {
-    return this.unsettled ? new Promise((resolve) => this.mark(resolve)) : Promise.resolve()
-  }
-
-  /** Calls back when everything accepted before is durable. */
-  mark(reached: () => void): void {
-    this.#push({ kind: 'marker', reached })
+    if (!this.unsettled) return Promise.resolve()
+    return new Promise((reached) => this.#push({ kind: 'marker', reached }))
   }
 
   /** Whether anything accepted is not durable yet. */
   get unsettled(): boolean {
-    const waiting = this.queue.length + this.durableEnd.inFlight.length + this.extents.length
-    return waiting > 0 || this.direct || this.committing || this.pendingHardState !== undefined
+    const { queue, files } = this
+    const isQueued = queue.first !== undefined || queue.hardState !== undefined
+    return isQueued || this.#isCommitting || files.isDirect || files.written !== undefined
   }
 
   /** What is bad of a segment's file; but what a truncation is about to cut is no damage of what came in its place. */

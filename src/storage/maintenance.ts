@@ -1,9 +1,9 @@
-// Keeps the journal bounded: writes tails back to their segments, copies short ones forward, writes checkpoints, recycles
-// journal files, adds new ones. All of it in the background.
+// Keeps the journal bounded, in the background: writes checkpoints, empties and recycles old journal files, and adds new ones.
 
 import type { Disk } from '../env/disk.ts'
 import type { Clock, Timer, Timers } from '../env/env.ts'
 import { encodeCheckpoint, writeCheckpoint } from './checkpoint.ts'
+import type { LogCommit } from './commit-group.ts'
 import type { Committer } from './committer.ts'
 import { isDiskError } from './files.ts'
 import { SLOT_HEAD_BYTES } from './journal-frame.ts'
@@ -15,21 +15,12 @@ import type { NodeState } from './node-state.ts'
 import type { StoreOptions } from './options.ts'
 import type { SegmentRolls } from './segment-rolls.ts'
 import type { Space } from './space.ts'
-import type { TailCache } from './tail-cache.ts'
-
-/** Short tails take their time in trips to the disk's threads and not in bytes, so many of them are written at once. */
-const WRITEBACKS_AT_ONCE = 16
+import type { Writebacks } from './writebacks.ts'
 
 export class Maintenance {
   readonly #deps: MaintenanceDeps
   #room: Promise<void> | undefined
   #checkpointing: Promise<boolean> | undefined
-  readonly #writebacks = new Set<Log>()
-  /** Told once the log was written back. */
-  readonly #awaited = new Map<Log, () => void>()
-  #writing = 0
-  #writingBytes = 0
-  #idleTimer: Timer | undefined
   #retryTimer: Timer | undefined
   /** A file is being added while others are being emptied. */
   #adding: Promise<void> | undefined
@@ -46,29 +37,14 @@ export class Maintenance {
   }
 
   /** After each commit group. */
-  committed(logs: Iterable<Log>): void {
-    const { options, clock, cache, space, slots, rolls } = this.#deps
-    const now = clock.monotonicMs()
-    for (const log of logs) {
-      log.lastAppendMs = now
-      rolls.changed(log)
-      if (log.state.tailBytes >= options.writebackBytes) this.#writebacks.add(log)
-      if (log.state.tailBytes > 0) this.#armIdleTimer()
-    }
-    if (cache.heldBytes > space.dirtyBytesMax / 2 && this.#writebacks.size === 0) {
-      this.#writeBackLargest()
-    }
+  committed(commits: readonly LogCommit[]): void {
+    const { space, slots, rolls, writebacks } = this.#deps
+    for (const { log, onlyExtendsTail } of commits) if (!onlyExtendsTail) rolls.changed(log)
     if (slots.spares < 2) this.ensureRoom(0)
     if (this.#isCheckpointDue())
       this.#beginCheckpoint({ isNeeded: false }).catch(this.#deps.onError)
     space.refresh()
-    this.startWritebacks()
-  }
-
-  /** Queues a writeback of the log's tail. */
-  writeBack(log: Log): void {
-    this.#writebacks.add(log)
-    this.startWritebacks()
+    writebacks.committed(commits)
   }
 
   /** Makes room in the journal, for a frame of `bytes` at least; one attempt at a time, the next a while later. */
@@ -116,20 +92,6 @@ export class Maintenance {
     return this.#checkpointing
   }
 
-  /** Writes back every tail, but begins none after `untilMs`; for a store that takes nothing any more. */
-  async writeBackAll(untilMs: number): Promise<void> {
-    const { files, clock } = this.#deps
-    await files.idle()
-    const logs = [...this.#deps.logs()].filter((log) => files.canWriteBack(log)).values()
-    const worker = async (): Promise<void> => {
-      for (const log of logs) {
-        if (clock.monotonicMs() >= untilMs) return
-        await files.writeBack(log)
-      }
-    }
-    await Promise.all(Array.from({ length: WRITEBACKS_AT_ONCE }, worker))
-  }
-
   /** Those of the active segments, where all of the log is in its files; none is begun after `untilMs`. */
   async sealIndexes(untilMs: number): Promise<void> {
     const { files, clock, logs } = this.#deps
@@ -142,12 +104,9 @@ export class Maintenance {
     }
   }
 
-  /** No writeback is begun any more; the journal still gets the room it needs. */
-  stopWritebacks(): void {
+  /** From now on a checkpoint is written only on request, or when the journal needs space. */
+  stopCheckpoints(): void {
     this.#stopped = true
-    this.#idleTimer?.cancel()
-    for (const written of this.#awaited.values()) written()
-    this.#awaited.clear()
   }
 
   async close(): Promise<void> {
@@ -256,34 +215,26 @@ export class Maintenance {
     if (upTo !== undefined) {
       const holders: Log[] = []
       for (const log of this.#deps.logs()) {
-        if (log.state.tail.some((piece) => (piece.blob.place?.sequence ?? Infinity) <= upTo)) {
+        if (log.state.tail.some((piece) => piece.sequence <= upTo)) {
           holders.push(log)
         }
       }
       // Only for these: under load some file is always being written.
-      const written: Promise<void>[] = []
+      const long: Log[] = []
       for (const log of holders) {
-        if (log.state.tailBytes > options.copyForwardBytesMax) written.push(this.#writtenBack(log))
-        else log.copyUpTo = upTo
+        if (log.state.tailBytes > options.copyForwardBytesMax) long.push(log)
+        else log.queue.requestCopies(upTo)
       }
-      this.startWritebacks()
-      await Promise.all(written)
+      await this.#deps.writebacks.flush(long)
       await Promise.all(holders.map((log) => this.#moved(log)))
     }
     await this.checkpoint()
   }
 
-  /** Resolves when what the log's tail holds now is in its segments, or can't be written there at the moment. */
-  #writtenBack(log: Log): Promise<void> {
-    if (this.#stopped) return Promise.resolve()
-    this.#writebacks.add(log)
-    return new Promise((resolve) => this.#awaited.set(log, resolve))
-  }
-
   /** What is under way of the log's copies and extents is durable when it resolves. */
   #moved(log: Log): Promise<void> {
     return new Promise((resolve) => {
-      log.moved.push(resolve)
+      log.queue.whenMoved(resolve)
       this.#deps.committer().wake(log)
     })
   }
@@ -310,84 +261,6 @@ export class Maintenance {
       return true
     }
   }
-
-  /** Whenever a log's files may have become free. */
-  startWritebacks(): void {
-    for (const log of this.#writebacks) {
-      if (!this.#mayBeginWriteback() || this.#stopped) return
-      if (log.state.tail.length === 0 || log.dropped) {
-        this.#writebacks.delete(log)
-        this.#wasWritten(log)
-        continue
-      }
-      if (!this.#deps.files.canWriteBack(log)) {
-        // Written, and its extents wait for a place in the journal: whoever empties that must not wait for them here.
-        if (log.extents.length > 0) this.#wasWritten(log)
-        continue
-      }
-      this.#writebacks.delete(log)
-      const bytes = log.state.tailBytes
-      this.#writing++
-      this.#writingBytes += bytes
-      this.#deps.files
-        .writeBack(log)
-        .finally(() => {
-          this.#writing--
-          this.#writingBytes -= bytes
-          this.#wasWritten(log)
-          this.startWritebacks()
-        })
-        .catch(this.#deps.onError)
-    }
-  }
-
-  /** Each writeback holds up the journal, which somebody waits for. So a second is begun only where one after the other is too slow. */
-  #mayBeginWriteback(): boolean {
-    const { cache, options, space } = this.#deps
-    if (this.#writing === 0) return true
-    if (cache.heldBytes <= space.dirtyBytesMax / 2 && !this.#isRecycling) return false
-    if (this.#writing === 1) return true
-    return this.#writing < WRITEBACKS_AT_ONCE && this.#writingBytes < 2 * options.writebackBytes
-  }
-
-  #wasWritten(log: Log): void {
-    this.#awaited.get(log)?.()
-    this.#awaited.delete(log)
-  }
-
-  #writeBackLargest(): void {
-    const { cache, space } = this.#deps
-    // One that is being written would wait for itself, keep others from being chosen, and then be written again for a few bytes.
-    const dirty = [...this.#deps.logs()]
-      .filter((log) => this.#deps.files.canWriteBack(log))
-      .toSorted((a, b) => b.state.tailBytes - a.state.tailBytes)
-    let excess = cache.heldBytes - this.#writingBytes - space.dirtyBytesMax / 4
-    for (const log of dirty) {
-      if (excess <= 0) return
-      excess -= log.state.tailBytes
-      this.#writebacks.add(log)
-    }
-  }
-
-  #armIdleTimer(): void {
-    if (this.#idleTimer !== undefined || this.#stopped) return
-    this.#idleTimer = this.#deps.timers.after(this.#deps.options.idleWritebackMs, () => {
-      this.#idleTimer = undefined
-      this.#writeBackIdle()
-    })
-  }
-
-  #writeBackIdle(): void {
-    const { clock, options } = this.#deps
-    const nowMs = clock.monotonicMs()
-    for (const log of this.#deps.logs()) {
-      if (log.state.tailBytes === 0) continue
-      // The same sum as the timer's: a difference may round the other way, and cost a whole further interval.
-      if (log.lastAppendMs + options.idleWritebackMs <= nowMs) this.#writebacks.add(log)
-      else this.#armIdleTimer()
-    }
-    this.startWritebacks()
-  }
 }
 
 export interface MaintenanceDeps {
@@ -399,7 +272,7 @@ export interface MaintenanceDeps {
   readonly slots: JournalSlots
   readonly state: NodeState
   readonly files: LogFiles
-  readonly cache: TailCache
+  readonly writebacks: Writebacks
   readonly space: Space
   readonly rolls: SegmentRolls
   /** Made after this. */

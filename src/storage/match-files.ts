@@ -2,7 +2,7 @@
 // there. It looks into a segment only to find how much of it is left where it is too short: the journal alone says where a
 // log ends (law R3).
 
-import type { Disk } from '../env/disk.ts'
+import type { DirectoryEntry, Disk } from '../env/disk.ts'
 import { isDiskError, unlinkIfThere } from './files.ts'
 import { findDamage, type SegmentDamage } from './find-damage.ts'
 import { listIfThere } from './log-files.ts'
@@ -61,8 +61,7 @@ async function matchLog(env: StoreEnv, path: string, log: LogState): Promise<Seg
   const segments = new Map(log.segments.map((segment) => [segment.baseOffset, segment]))
   const damage: SegmentDamage[] = []
   const seen = new Set<number>()
-  await finishSwaps(disk, path, log)
-  for (const { name } of await disk.list(path)) {
+  for (const { name } of await finishSwaps(disk, path, log)) {
     const parsed = parseSegmentFile(name)
     if (parsed === undefined) continue
     const segment = segments.get(parsed.base)
@@ -92,10 +91,11 @@ async function matchLog(env: StoreEnv, path: string, log: LogState): Promise<Seg
 
 /**
  * Where a replacement counts, its file takes its place, which is durable before anything relies on it: the last process may
- * have died before it was. Every other swap file counts for nothing.
+ * have died before it was. Every other swap file counts for nothing. Returns the folder's entries afterwards.
  */
-async function finishSwaps(disk: Disk, path: string, log: LogState): Promise<void> {
-  for (const { name } of await disk.list(path)) {
+async function finishSwaps(disk: Disk, path: string, log: LogState): Promise<DirectoryEntry[]> {
+  const entries = await disk.list(path)
+  for (const { name } of entries) {
     const swap = parseSwapFile(name)
     if (swap === undefined) continue
     const counts = log.segments.some(
@@ -105,6 +105,7 @@ async function finishSwaps(disk: Disk, path: string, log: LogState): Promise<voi
     else await unlinkIfThere(disk, `${path}/${name}`)
   }
   if (log.segments.some(({ revision }) => revision > 0)) await disk.syncDirectory(path)
+  return entries.some(({ name }) => parseSwapFile(name) !== undefined) ? disk.list(path) : entries
 }
 
 function missing({ baseOffset, endOffset, bytes }: SegmentState): SegmentDamage {

@@ -4,7 +4,8 @@
 import { assert } from '../base/assert.ts'
 import type { LogId } from '../base/brand.ts'
 import type { JournalRecord } from './journal-record.ts'
-import { LogState, type Piece } from './log-state.ts'
+import { LogState } from './log-state.ts'
+import type { Piece } from './piece.ts'
 import type { StoredHardState } from './store.ts'
 
 export class NodeState {
@@ -42,7 +43,7 @@ export class NodeState {
   neededSequences(): Set<number> {
     const needed = new Set<number>()
     for (const log of this.logs.values()) {
-      for (const { blob } of log.tail) if (blob.place !== undefined) needed.add(blob.place.sequence)
+      for (const { sequence } of log.tail) needed.add(sequence)
     }
     return needed
   }

@@ -26,13 +26,13 @@ export interface StoreOptions {
   readonly groupBytesMax: number
   /** A tail up to this size is copied forward when its journal file is recycled; a larger one is written to its segment. */
   readonly copyForwardBytesMax: number
-  /** A log with this many journal-only bytes is written back to its segment in the background. */
+  /** A tail is written back to its segment at this size, or up to a quarter below it. */
   readonly writebackBytes: number
-  /** Above half of it the largest tails are written back, wherever they stand. Appends don't wait for that. */
+  /** The memory of all tails. Writeback starts at half of it; above it, producers' appends wait for writebacks. */
   readonly dirtyBytesMax: number
   /** Appends are refused once this many accepted bytes wait for a place in the journal or a segment. */
   readonly queuedBytesMax: number
-  /** Recent batches kept in memory beyond the journal-only ones. */
+  /** The memory for recent batches. Those that are not yet in a segment count towards it with up to half of it. */
   readonly tailCacheBytes: number
   /** A reader that goes through a segment in steps of this size or more finds its next step read already. */
   readonly readAheadBytesMin: number

@@ -15,14 +15,12 @@ import type { Identity } from './identity.ts'
 import type { LevelAge } from './level-age.ts'
 import type { ReplacedDirectories } from './replaced-directories.ts'
 import { assert } from '../base/assert.ts'
-import { crc32c } from '../base/crc32c.ts'
 import type { DiskFile } from '../env/disk.ts'
-import { summarizeBatches } from '../records/batch-header.ts'
 import { FormatError, NewerFormatError } from './byte-io.ts'
 import { encodeCheckpoint, readCheckpoint, writeCheckpoint, type Checkpoint } from './checkpoint.ts'
 import { logsInJournal } from './damaged-logs.ts'
 import { isDiskError } from './files.ts'
-import { readBlobs } from './journal-blobs.ts'
+import { loadTails } from './journal-blobs.ts'
 import {
   decodeSlotHead,
   sameGeneration,
@@ -33,10 +31,10 @@ import {
 import { replayJournal, type ReadFrame } from './journal-reader.ts'
 import { JournalSlots } from './journal-slots.ts'
 import type { SegmentDamage } from './find-damage.ts'
-import type { Piece } from './log-state.ts'
 import { matchFiles } from './match-files.ts'
 import type { NodeState } from './node-state.ts'
 import type { StoreEnv, StoreOptions } from './options.ts'
+import { storedPiece } from './piece.ts'
 import type { FileSystemSpace } from './space.ts'
 import { JournalDamage, StoreError } from './store.ts'
 
@@ -94,7 +92,7 @@ async function recoverWhole(env: StoreEnv, options: StoreOptions): Promise<Recov
       (isOfCursor(slot.head, checkpoint) || needed.has(slot.head.sequence))
     if (used) await slot.file.sync()
   }
-  await refusing(journal, state, () => loadTails(state, found))
+  await refusing(journal, state, () => loadTails([...state.logs.values()], found))
   const damaged = await matchFiles(env, `${directory}/logs`, state)
   const slots = new JournalSlots(disk, journal, {
     fileBytes: options.journalFileBytes,
@@ -170,6 +168,12 @@ async function replay(
   found: readonly FoundSlot[],
 ): Promise<{ readonly nextLsn: number; readonly last: ReadFrame | undefined }> {
   const { state, cursor } = checkpoint
+  // One buffer serves all files: the page faults of a new one cost more than the read.
+  let buffer = new Uint8Array(0)
+  const readAll = async (file: DiskFile, bytes: number): Promise<Uint8Array> => {
+    if (buffer.length < bytes) buffer = new Uint8Array(bytes)
+    return buffer.subarray(0, await file.read(buffer.subarray(0, bytes), 0))
+  }
   const readable = []
   for (const { name, file, bytes, head, unused } of found) {
     if (!unused) readable.push({ name, head, load: () => readAll(file, bytes) })
@@ -180,17 +184,7 @@ async function replay(
         state.apply(record)
         continue
       }
-      const { base, end, bytes, maxTimestampMs } = record
-      const blob = { place }
-      state.apply(record, {
-        base,
-        end,
-        bytes,
-        maxTimestampMs,
-        blob,
-        data: undefined,
-        batches: undefined,
-      })
+      state.apply(record, storedPiece(record, place))
     }
   })
 }
@@ -207,30 +201,6 @@ async function rewrite(frame: ReadFrame, found: readonly FoundSlot[]): Promise<v
 
 function isOfCursor(head: SlotHead, { cursor }: Checkpoint): boolean {
   return sameGeneration(head.generation, cursor.generation) && head.sequence >= cursor.sequence
-}
-
-/** The bytes of every tail, checked. */
-async function loadTails(state: NodeState, found: readonly FoundSlot[]): Promise<void> {
-  const tails = [...state.logs.values()].flatMap((log) => log.tail)
-  const places = tails.flatMap(({ blob }) => (blob.place === undefined ? [] : [blob.place]))
-  const blobs = await readBlobs(found, places)
-  for (const log of state.logs.values()) {
-    log.tail = log.tail.map((piece): Piece => {
-      const { place } = piece.blob
-      const blob = place === undefined ? undefined : blobs.get(place)
-      if (place === undefined || blob === undefined) {
-        throw new FormatError(
-          `the journal file that holds offset ${piece.base} of ${log.id} is missing`,
-        )
-      }
-      if (blob.length < place.bytes || crc32c(blob) !== place.crc) {
-        const where = `${place.position} of journal file ${place.sequence}`
-        throw new FormatError(`${place.bytes} bytes of ${log.id} at ${where} are damaged`)
-      }
-      const data = blob.subarray(0, piece.bytes)
-      return { ...piece, data, batches: summarizeBatches(data) }
-    })
-  }
 }
 
 /** A file that was not finished when the process died is too short to be of use; recovery relies on none of it. */
@@ -303,12 +273,6 @@ async function addSpares(env: StoreEnv, slots: JournalSlots): Promise<void> {
     if (!isDiskError(error, 'ENOSPC')) throw error
     env.log.warn('the disk is full: no spare journal file could be created', { event: 'disk' })
   }
-}
-
-async function readAll(file: DiskFile, size: number): Promise<Uint8Array> {
-  const bytes = new Uint8Array(size)
-  const read = await file.read(bytes, 0)
-  return bytes.subarray(0, read)
 }
 
 /** What was found, or made, where the data is. */

@@ -9,6 +9,7 @@ import type { Offset } from '../base/brand.ts'
 import { TIMER_MS_MAX, type Clock, type Timer, type Timers } from '../env/env.ts'
 import type { Log } from './log.ts'
 import type { LogState } from './log-state.ts'
+import { firstTimestampOf } from './piece.ts'
 
 interface ActiveSegment {
   readonly base: Offset
@@ -38,7 +39,7 @@ export class SegmentRolls {
   /** For a log that recovery found. */
   adopt(log: Log): void {
     const { segments, tail } = log.state
-    const firstMs = segments.at(-1)?.firstTimestampMs ?? tail[0]?.batches?.[0]?.maxTimestampMs ?? -1
+    const firstMs = segments.at(-1)?.firstTimestampMs ?? (tail[0] ? firstTimestampOf(tail[0]) : -1)
     this.#track(log, firstMs < 0 ? 0 : Math.max(0, this.#deps.clock.nowMs() - firstMs))
   }
 
@@ -65,7 +66,7 @@ export class SegmentRolls {
   forget(log: Log): void {
     this.#active.get(log)?.timer?.cancel()
     this.#active.delete(log)
-    log.rollWanted = false
+    log.files.cancelRoll()
   }
 
   close(): void {
@@ -98,9 +99,9 @@ export class SegmentRolls {
 
   #roll(log: Log): void {
     const { state } = log
-    if (state.tail.length > 0 || log.filesBusy || log.extents.length > 0) {
+    if (state.tail.length > 0 || log.files.isBusy || log.files.written !== undefined) {
       // The committer closes the segment when it journals the extents of the write.
-      log.rollWanted = true
+      log.files.requestRoll()
       this.#deps.writeBack(log)
       return
     }

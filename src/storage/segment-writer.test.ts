@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { crc32c } from '../base/crc32c.ts'
 import { summarizeBatches } from '../records/batch-header.ts'
+import { dataOf, newPiece } from './piece.ts'
 import { extentOf, planParts } from './segment-writer.ts'
 import { SMALL_LOG, testBatch } from './testing/batches.ts'
 
@@ -18,10 +19,10 @@ test('the CRC of an extent is that of its bytes, also where it is made of those 
     const batches = summarizeBatches(data)
     const [base, end] = [batches[0]!.baseOffset, batches.at(-1)!.lastOffset + 1]
     const piece = { base, end: end as typeof base, bytes: data.length, maxTimestampMs: 1 }
-    return { ...piece, blob: { place: undefined }, data, batches }
+    return newPiece(piece, data, 0)
   })
   const parts = planParts(undefined, pieces, { ...SMALL_LOG, segmentBytes: 1 << 20 })
   assert.equal(parts.length, 1)
-  const all = Buffer.concat(pieces.map(({ data }) => data))
+  const all = Buffer.concat(pieces.map(dataOf))
   assert.equal(extentOf(parts[0]!).crc, crc32c(all))
 })

@@ -4,11 +4,12 @@
 import { crc32c, joinedCrc32c } from '../base/crc32c.ts'
 import type { Offset } from '../base/brand.ts'
 import type { Disk } from '../env/disk.ts'
-import { ATTRIBUTES_AT, crcAt, type BatchSummary } from '../records/batch-header.ts'
+import { ATTRIBUTES_AT, batchBytesAt, batchesIn, crcAt } from '../records/batch-header.ts'
 import type { FileCache } from './file-cache.ts'
 import { isDiskError } from './files.ts'
 import type { ExtentRecord } from './journal-record.ts'
-import type { Piece, SegmentState } from './log-state.ts'
+import type { SegmentState } from './log-state.ts'
+import { adjoined, dataOf, firstTimestampOf, type Piece } from './piece.ts'
 import { segmentFile } from './segment-files.ts'
 import type { LogConfig } from './store.ts'
 
@@ -17,35 +18,30 @@ const FILE_BYTES_MAX = 0x7fff_ffff
 /** A shorter batch is read again as quickly. */
 const REREAD_BYTES_MAX = 4096
 
-export interface WritablePiece extends Piece {
-  readonly data: Uint8Array
-  readonly batches: readonly BatchSummary[]
-}
-
 export type Extent = Omit<ExtentRecord, 'type' | 'incarnation' | 'epoch'>
 
 /** Some pieces for one segment, from one file position on. */
 export interface SegmentPart {
   readonly segment: Offset
   readonly position: number
-  readonly pieces: readonly WritablePiece[]
+  readonly pieces: readonly Piece[]
   readonly bytes: number
 }
 
 /** Which segment each piece goes to, rolling as Kafka does: by size, by age of the first batch, by relative offset. */
 export function planParts(
   last: SegmentState | undefined,
-  pieces: readonly WritablePiece[],
+  pieces: readonly Piece[],
   config: LogConfig,
 ): SegmentPart[] {
-  const parts: { segment: Offset; position: number; pieces: WritablePiece[]; bytes: number }[] = []
+  const parts: { segment: Offset; position: number; pieces: Piece[]; bytes: number }[] = []
   let current =
     last === undefined
       ? undefined
       : { base: last.baseOffset, bytes: last.bytes, firstMs: last.firstTimestampMs }
   let open = false
   for (const piece of pieces) {
-    const firstMs = piece.batches[0]!.maxTimestampMs
+    const firstMs = firstTimestampOf(piece)
     const roll =
       current === undefined ||
       current.bytes + piece.bytes > Math.min(config.segmentBytes, FILE_BYTES_MAX) ||
@@ -73,6 +69,9 @@ export class SegmentWriter {
   readonly #logsDirectory: string
   /** Log directories known to exist, durably. */
   readonly #directories = new Set<string>()
+  /** The fsync of the logs directory that began last, and the one that has not begun. */
+  #lastSync: Promise<void> | undefined
+  #nextSync: Promise<void> | undefined
 
   constructor(disk: Disk, files: FileCache, logsDirectory: string) {
     this.#disk = disk
@@ -146,21 +145,19 @@ export class SegmentWriter {
   async ensureDirectory(directory: string): Promise<void> {
     if (this.#directories.has(directory)) return
     await this.#disk.makeDirectory(directory)
-    await this.#disk.syncDirectory(this.#logsDirectory)
+    await this.#syncLogsDirectory()
     this.#directories.add(directory)
   }
-}
 
-/** The bytes of the pieces in few chunks: most follow one another in memory, and one write takes a thousand chunks at most. */
-function adjoined(pieces: readonly WritablePiece[]): Uint8Array[] {
-  const runs: { readonly buffer: ArrayBufferLike; readonly at: number; bytes: number }[] = []
-  for (const { data } of pieces) {
-    const { buffer, byteOffset: at, length: bytes } = data
-    const last = runs.at(-1)
-    if (last?.buffer === buffer && last.at + last.bytes === at) last.bytes += bytes
-    else runs.push({ buffer, at, bytes })
+  /** Folders that are created during one fsync of their parent share the next. The running one may have missed them. */
+  #syncLogsDirectory(): Promise<void> {
+    this.#nextSync ??= Promise.allSettled([this.#lastSync]).then(async () => {
+      this.#lastSync = this.#nextSync
+      this.#nextSync = undefined
+      await this.#disk.syncDirectory(this.#logsDirectory)
+    })
+    return this.#nextSync
   }
-  return runs.map(({ buffer, at, bytes }) => new Uint8Array(buffer, at, bytes))
 }
 
 export function extentOf(part: SegmentPart): Extent {
@@ -178,28 +175,27 @@ export function extentOf(part: SegmentPart): Extent {
     bytes: part.bytes,
     crc,
     maxTimestampMs,
-    firstTimestampMs: part.pieces[0]!.batches[0]!.maxTimestampMs,
+    firstTimestampMs: firstTimestampOf(part.pieces[0]!),
   }
 }
 
 /** The journal has it, where it has the whole piece. */
-function crcOf(piece: WritablePiece): number {
-  const { place } = piece.blob
-  return place?.bytes === piece.bytes ? place.crc : crcOfBatches(piece)
+function crcOf(piece: Piece): number {
+  return piece.blobBytes === piece.bytes ? piece.blobCrc : crcOfBatches(dataOf(piece))
 }
 
 /** From the CRCs that the batches carry themselves: their bytes are not read again. */
-export function crcOfBatches({ data, batches }: WritablePiece): number {
+export function crcOfBatches(data: Uint8Array): number {
+  if (data.length < REREAD_BYTES_MAX) return crc32c(data)
   let crc = 0
-  let at = 0
-  for (const { bytes } of batches) {
+  for (const at of batchesIn(data)) {
+    const bytes = batchBytesAt(data, at)
     if (bytes < REREAD_BYTES_MAX) {
       crc = crc32c(data.subarray(at, at + bytes), crc)
     } else {
       crc = crc32c(data.subarray(at, at + ATTRIBUTES_AT), crc)
       crc = joinedCrc32c(crc, crcAt(data, at), bytes - ATTRIBUTES_AT)
     }
-    at += bytes
   }
   return crc
 }

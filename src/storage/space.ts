@@ -104,6 +104,11 @@ export class Space {
     return Math.max(0, this.#measured.freeBytes - this.#writtenBytes)
   }
 
+  /** The memory of the tails: batches that are in the journal, but not yet in a segment. */
+  get dirtyBytes(): number {
+    return this.#deps.cache.heldBytes - this.#queuedBytes
+  }
+
   /**
    * The bound for tails. It shrinks with the free space, as that for queued bytes does, because other nodes on the same file system
    * can't see what this one has yet to write.
@@ -221,6 +226,15 @@ export class Space {
     )
     if (wanted > queuedBytesMax && this.#queuedBytes > 0 && bytes > 0 && priority !== 'metadata') {
       return `${this.#queuedBytes} bytes are already waiting to be written`
+    }
+    // Unlike the bound above, this one includes each append's overhead, and holds however the tails came to exceed their own.
+    const { heldBytes } = this.#deps.cache
+    if (
+      heldBytes > options.dirtyBytesMax + options.queuedBytesMax &&
+      bytes > 0 &&
+      priority !== 'metadata'
+    ) {
+      return `${heldBytes} bytes in memory are already waiting to be written to segments`
     }
     const isOpen = isProduced ? !this.full : !this.#isExhausted
     if (isOpen && this.#leaves(bytes, 1)) return undefined

@@ -1,5 +1,6 @@
 // The memory that the recent batches of all logs take. What is in the journal only must be here (it is held); what is in a segment
-// file too (it is clean) stays until the node's bound is reached, the oldest going first.
+// file too (it is clean) stays until the node's bound is reached, the oldest going first. Held chunks displace clean ones from up to
+// half of the cache.
 //
 // The memory of a chunk is used again only where all of this holds; in every other case it is left to the garbage collector:
 // - an extent record has made it clean, so no write of the journal or of a segment has its bytes any more;
@@ -11,10 +12,10 @@ import { MemoryPool } from './memory-pool.ts'
 
 /** What a chunk costs beside its memory: objects, the buffer's own parts, and slots. */
 const CHUNK_OVERHEAD_BYTES = 384
-/** What an append costs beside its bytes until they are in a segment: the piece, its place in the journal, and the batch's summary. */
-const APPEND_OVERHEAD_BYTES = 448
-/** Where a thousand logs are written back at about the same time, so much memory becomes free at once, and is soon needed again. */
-const POOLED_BYTES_MAX = 64 * 1024 * 1024
+/** What an append costs beside its bytes until they are in a segment: its piece, and its entry in a checkpoint. */
+export const APPEND_OVERHEAD_BYTES = 200
+/** The bytes in flight to the disk vary by tens of megabytes under load, so memory that becomes free is soon needed again. */
+const POOLED_BYTES_MAX = 32 * 1024 * 1024
 const NO_BYTES = new Uint8Array(0)
 
 /** Whole batches of one log that follow one another, in one buffer. */
@@ -74,6 +75,7 @@ export class TailCache {
 
   hold(chunk: TailChunk): void {
     this.#heldBytes += chunk.costBytes
+    this.#evict()
   }
 
   /** A held chunk has got the bytes of one more append. */
@@ -97,18 +99,15 @@ export class TailCache {
     this.#remove(chunk)
   }
 
-  /** Somebody reads from these chunks until the returned function is called. */
-  lend(chunks: readonly TailChunk[]): () => void {
-    const memories = chunks.map((chunk) => {
-      chunk.readers++
-      return chunk.memory
-    })
+  /** The chunk's memory is not reused until the returned function is called. Further calls of that function do nothing. */
+  lend(chunk: TailChunk): () => void {
+    let memory: Uint8Array | undefined = chunk.memory
+    chunk.readers++
     return () => {
-      // A second call finds none.
-      for (const [i, memory] of memories.splice(0).entries()) {
-        chunks[i]!.readers--
-        this.#reuse(chunks[i]!, memory)
-      }
+      if (memory === undefined) return
+      chunk.readers--
+      this.#reuse(chunk, memory)
+      memory = undefined
     }
   }
 
@@ -126,7 +125,8 @@ export class TailCache {
   }
 
   #evict(): void {
-    while (this.#cleanBytes > this.#bytesMax && this.#cleanFrom < this.#clean.length) {
+    const cleanBytesMax = Math.max(this.#bytesMax - this.#heldBytes, this.#bytesMax / 2)
+    while (this.#cleanBytes > cleanBytesMax && this.#cleanFrom < this.#clean.length) {
       const chunk = this.#clean[this.#cleanFrom]!
       this.#clean[this.#cleanFrom++] = undefined
       if (chunk.state !== 'clean') continue

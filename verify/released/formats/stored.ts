@@ -23,6 +23,7 @@ import {
   type JournalRecord,
 } from '../../../src/storage/journal-record.ts'
 import { NodeState } from '../../../src/storage/node-state.ts'
+import type { JournalPlace, Piece } from '../../../src/storage/piece.ts'
 import { SegmentIndex } from '../../../src/storage/segment-index.ts'
 import { decodeSnapshot, encodeSnapshot } from '../../../src/storage/snapshots.ts'
 import { type Format, format } from './format.ts'
@@ -173,16 +174,35 @@ function stateAfter(records: readonly JournalRecord[]): NodeState {
     }
     const place = { sequence: LARGE, position: 640, bytes: record.bytes, crc: record.crc }
     const { base, end, bytes, maxTimestampMs } = record
-    const piece = { base, end, bytes, maxTimestampMs, blob: { place } }
-    state.apply(record, { ...piece, data: undefined, batches: undefined })
+    const flat = {
+      ...place,
+      blobBytes: bytes,
+      blobCrc: place.crc,
+      memory: new Uint8Array(0),
+      at: 0,
+    }
+    // The released builds keep a piece's place in `blob`.
+    const piece = { ...flat, base, end, maxTimestampMs, blob: { place } }
+    state.apply(record, piece)
   }
   return state
+}
+
+function viewOfPiece(piece: Piece & { readonly blob?: { readonly place: JournalPlace } }): unknown {
+  const { base, end, bytes, maxTimestampMs, sequence, position, blobBytes, blobCrc } = piece
+  const place = piece.blob?.place ?? { sequence, position, bytes: blobBytes, crc: blobCrc }
+  return { base, end, bytes, maxTimestampMs, place }
 }
 
 function viewOf({ cursor: at, state }: ReturnType<typeof decodeCheckpoint>): unknown {
   const logs = [...state.logs.values()].map((one) => {
     // The released build lets go of nothing.
-    return { ...one, released: undefined, epochs: one.epochs.entries }
+    return {
+      ...one,
+      released: undefined,
+      epochs: one.epochs.entries,
+      tail: one.tail.map(viewOfPiece),
+    }
   })
   return { cursor: at, nextIncarnation: state.nextIncarnation, logs }
 }
