@@ -2,6 +2,7 @@
 
 import { Socket } from 'node:net'
 import { GCProfiler, getHeapStatistics } from 'node:v8'
+import { FrameBuilder } from '../../src/cluster/transport/frame-builder.ts'
 import { SendQueue } from '../../src/cluster/transport/send-queue.ts'
 import { tuneGarbageCollector } from '../../src/env/node/garbage-collector.ts'
 import { NodeTimers } from '../../src/env/node/node-clock.ts'
@@ -97,6 +98,7 @@ async function execute(command: Command): Promise<Counts> {
 
 tuneGarbageCollector()
 countCalls(SendQueue.prototype, 'push', () => 'frames between nodes')
+countCalls(FrameBuilder.prototype, 'seal', () => 'frames between nodes')
 countCalls(Socket.prototype, '_writeGeneric', () => 'socket writes')
 countCalls(DiskPool.prototype, 'run', (args) => `thread pool trips: ${String(args[1])}`)
 countCalls(NodeTimers.prototype, 'after', () => 'timers')

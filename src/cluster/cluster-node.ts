@@ -22,6 +22,7 @@ import { type BuildFacts, PeerLevels } from './peer-levels.ts'
 import type { Encryption } from './transport/encryption.ts'
 import { StopOrder } from './stop-order.ts'
 import type { FrameNotes } from './transport/frames.ts'
+import type { EntryQueue } from './transport/send-queue.ts'
 import {
   type Lane,
   type NodeIdentity,
@@ -272,6 +273,11 @@ export class ClusterNode {
   /** False: not taken. Control frames that are not taken are lost, as on a broken connection. */
   send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameNotes): boolean {
     return this.#transport?.send(to, lane, frame, notes) ?? false
+  }
+
+  /** See `Transport.queueTo`. */
+  queueTo(to: NodeId, lane: Lane): EntryQueue | undefined {
+    return this.#transport?.queueTo(to, lane)
   }
 
   /** Who takes the connections by which other nodes are Kafka clients of this one; before that they end at once. */

@@ -96,7 +96,9 @@ export class Durability {
     const durable = this.acknowledgeable(message.term, message.accepted)
     if (durable === undefined) return undefined
     const { suspect } = this.#hardState
-    return promise({ kind: 'ack', ...message, durable, logStart: this.#logStart, suspect })
+    const { term, accepted, round, begunBelow } = message
+    const logStart = this.#logStart
+    return promise({ kind: 'ack', term, durable, accepted, logStart, round, suspect, begunBelow })
   }
 }
 

@@ -101,7 +101,8 @@ export class Follower<B extends BatchRef> {
       if (log.end.epoch > at.epoch && !this.#cut({ epoch: at.epoch, offset: ours })) {
         return undefined
       }
-      log.append(batches.filter((batch) => batch.nextOffset > ours))
+      const areAllNew = batches[0]!.nextOffset > ours
+      log.append(areAllNew ? batches : batches.filter((batch) => batch.nextOffset > ours))
     }
     return { epoch: at.epoch, offset: last.nextOffset }
   }

@@ -92,6 +92,16 @@ export class ProgressTracker<B extends BatchRef> {
     return this.voters.hasQuorum((node) => this.#isReachable(node))
   }
 
+  get hasSentAllButCommit(): boolean {
+    const { end, logStart } = this.#replica.log
+    for (const { state, next, logStartSent, roundSent } of this.#followers.values()) {
+      if (state === 'down') continue
+      if (state !== 'stream' || comparePositions(next, end) < 0) return false
+      if (logStartSent < logStart || roundSent < this.#round) return false
+    }
+    return true
+  }
+
   /** How far the log may be sent to the follower. Law R7: a replica outside the configuration gets committed entries only. */
   sendLimit(node: NodeId, follower: Progress): Position {
     const { commit, log } = this.#replica
@@ -181,6 +191,8 @@ export class ProgressTracker<B extends BatchRef> {
    * holds the commit without the replica, and the replica holds it too.
    */
   clearances(): readonly Clearance[] {
+    // No suspect has appeared in this epoch.
+    if (this.#round === 0) return NO_CLEARANCES
     let found: Clearance[] | undefined
     for (const [node, { suspicion, isVoter }] of this.#followers) {
       if (suspicion === undefined || suspicion.cleared) continue

@@ -136,6 +136,11 @@ export class Raft<B extends BatchRef = BatchRef> {
     return tracker.logStartOnMajority(own)
   }
 
+  /** As leader: `nextFor` has nothing for any follower, except perhaps the commit. */
+  get hasSentAllButCommit(): boolean {
+    return this.#tracker?.hasSentAllButCommit === true
+  }
+
   /** `local`: as it is now, and once more when bytes were read that a plan asked for (law R10). */
   nextFor(node: NodeId, local: LocalBytes): SendPlan | undefined {
     const tracker = this.#tracker
@@ -159,7 +164,7 @@ export class Raft<B extends BatchRef = BatchRef> {
   sent(node: NodeId, upTo: Position): void {
     const tracker = this.#tracker
     const follower = tracker?.follower(node)
-    assert(follower !== undefined && tracker !== undefined, () => `sent to ${node}, no follower`)
+    assert(follower !== undefined && tracker !== undefined, 'sent to a node that is no follower')
     const { log, commit } = this.#replica
     follower.sent(upTo, { commit, logStart: log.logStart, round: tracker.round })
   }

@@ -7,6 +7,7 @@
 
 import { asLeaderEpoch, asOffset, type LogId, type Offset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
+import { ProtocolError } from '../protocol/errors.ts'
 import type { Reader } from '../protocol/reader.ts'
 import type { Writer } from '../protocol/writer.ts'
 import type { BatchRef, Message, SnapshotPart } from '../raft/messages.ts'
@@ -172,7 +173,7 @@ export function decodeGroupMessage(reader: Reader): GroupMessage {
       const round = reader.uint32()
       const starts = readStarts(reader, id === APPEND_WITH_VOTERS)
       bytes = reader.rest()
-      const batches = batchesOf(reader, bytes)
+      const batches = batchesOf(bytes)
       message = { kind, term, prev, commit, logStart, probe, round, starts, batches }
       break
     }
@@ -229,23 +230,27 @@ export function decodeGroupMessage(reader: Reader): GroupMessage {
   return { group, message, bytes }
 }
 
-function batchesOf(reader: Reader, bytes: Uint8Array): WireBatch[] {
-  const batches: WireBatch[] = []
+/** Throws ProtocolError. */
+export function batchesOf(bytes: Uint8Array): readonly WireBatch[] {
+  let batches: WireBatch[] | undefined
   let at = 0
   let next = -1
   while (at < bytes.length) {
     const length = wholeBatchBytesAt(bytes, at)
-    if (length === undefined) return reader.fail(`no whole batch at byte ${at}`)
+    if (length === undefined) throw new ProtocolError(`no whole batch at byte ${at}`)
     const summary = summarizeBatch(bytes, at)
     const { baseOffset, lastOffset } = summary
     if (!Number.isSafeInteger(baseOffset) || baseOffset < next || lastOffset < baseOffset) {
-      return reader.fail(`batch at offset ${baseOffset} after ${next}`)
+      throw new ProtocolError(`batch at offset ${baseOffset} after ${next}`)
     }
     next = lastOffset + 1
-    batches.push({ baseOffset, nextOffset: asOffset(next), within: bytes, at, summary })
+    const batch = { baseOffset, nextOffset: asOffset(next), within: bytes, at, summary }
+    // Usually there is one, and an empty array that grows reserves 17 elements.
+    if (batches === undefined) batches = [batch]
+    else batches.push(batch)
     at += length
   }
-  return batches
+  return batches ?? []
 }
 
 function putSnapshotPart(writer: Writer, part: SnapshotPart | undefined): void {
@@ -298,4 +303,4 @@ function flag(reader: Reader): boolean {
   return value === 1
 }
 
-const NO_BYTES = new Uint8Array(0)
+export const NO_BYTES = new Uint8Array(0)

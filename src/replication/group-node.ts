@@ -2,6 +2,7 @@
 
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
 import type { VoterSet } from '../base/voter-set.ts'
+import type { EntrySpace } from '../cluster/transport/frame-builder.ts'
 import type { FrameNotes } from '../cluster/transport/frames.ts'
 import type { Clock, Random } from '../env/env.ts'
 import type { Limiter } from '../env/limiter.ts'
@@ -41,6 +42,8 @@ export interface GroupNode {
   groupFrame(): Writer
   /** False: not taken. Control frames that are not taken are lost, as on a broken connection. */
   send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameNotes): boolean
+  /** Space in this turn's batched frame to the node. Undefined: use `send`, because the node can't read such frames or takes none now. */
+  addEntry(to: NodeId, lane: Lane, bytes: number): EntrySpace | undefined
   /** `pump` the group at the end of this turn. */
   markDirty(group: RaftGroup): void
   /** Has `tellCommit` of the group called a little later. */

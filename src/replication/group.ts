@@ -16,12 +16,13 @@ import { type SegmentRange, type StoredLog, StoreError } from '../storage/store.
 import type { CatchUp } from './catch-ups.ts'
 import { Followers } from './followers.ts'
 import { type GroupAppend, rejected } from './group-append.ts'
-import { encodeGroupMessage, type GroupMessage, type WireBatch } from './group-codec.ts'
+import type { GroupMessage, WireBatch } from './group-codec.ts'
 import { GroupCatchUp } from './group-catch-up.ts'
 import { GroupClaims } from './group-claims.ts'
 import type { GroupListener } from './group-listener.ts'
 import type { GroupNode, GroupOptions } from './group-node.ts'
 import { GroupPeers } from './group-peers.ts'
+import { GroupSender } from './group-sender.ts'
 import { healedByRelease, soundEnd } from './healing.ts'
 import { IncomingInstall } from './incoming-install.ts'
 import { assertConsistent } from './storage-consistency.ts'
@@ -37,6 +38,8 @@ const JUST_CHECKED = { checked: true }
 
 export class RaftGroup {
   readonly id: LogId
+  /** The id in UTF-8. */
+  readonly key: Uint8Array
   readonly stored: StoredLog
   readonly peers: GroupPeers
   /** As leader. */
@@ -44,6 +47,7 @@ export class RaftGroup {
   readonly #node: GroupNode
   readonly #listener: GroupListener
   readonly #raft: Raft<WireBatch>
+  readonly #sender: GroupSender
   readonly #replicator: Replicator
   readonly #catchUp: GroupCatchUp
   readonly #logStarts: LogStarts
@@ -59,6 +63,8 @@ export class RaftGroup {
     this.id = stored.id
     this.stored = stored
     this.#node = node
+    this.#sender = new GroupSender(node, this.id)
+    this.key = this.#sender.key
     this.#raft = new Raft({
       self: node.nodeId,
       directoryId: node.store.directoryId,
@@ -91,7 +97,7 @@ export class RaftGroup {
       remoteEnd: () => this.#listener.remoteEnd?.(),
     })
     this.#replicator = new Replicator({
-      ...{ ...parts, again, defer, catchUp: this.#catchUp },
+      ...{ ...parts, again, defer, catchUp: this.#catchUp, sender: this.#sender },
       commitWaits: commitMayWait === true ? () => node.commitWaits(this) : undefined,
       snapshotWanted: () => this.#listener.snapshotWanted(),
     })
@@ -238,7 +244,7 @@ export class RaftGroup {
   }
 
   /** A message of a node that `peers` admits. */
-  receive(from: NodeId, { message, bytes }: GroupMessage): void {
+  receive(from: NodeId, { message, bytes }: Omit<GroupMessage, 'group'>): void {
     if (this.#closed) return
     this.peers.track(from)
     if (message.kind === 'install') return this.#receiveInstall(from, message, bytes)
@@ -340,7 +346,7 @@ export class RaftGroup {
     }
     const baseOffset = this.stored.end.offset
     const summary = stampBatches(batches, baseOffset, epoch)
-    assert(summary.length > 0, () => `${this.id}: an append without a batch`)
+    assert(summary.length > 0, 'an append without a batch')
     try {
       this.stored.append(batches, summary, JUST_CHECKED)
     } catch (error) {
@@ -350,6 +356,7 @@ export class RaftGroup {
     }
     const { end } = this.stored
     this.followers.appending()
+    this.#replicator.appended(batches, baseOffset, end)
     this.#step({ kind: 'appended', end })
     return { kind: 'accepted', baseOffset, end }
   }
@@ -452,7 +459,7 @@ export class RaftGroup {
       this.stored.snapshots.settled(effects.committed)
       this.#listener.onCommitted(effects.committed)
     }
-    if (effects.replicate) this.#node.markDirty(this)
+    if (effects.replicate) this.#replicator.wake()
   }
 
   /** Law R5. A sole voter has nobody to heal from: it goes on with what it has. */
@@ -491,8 +498,6 @@ export class RaftGroup {
 
   #send(to: NodeId, message: GroupMessage['message']): void {
     this.#node.observer?.sent?.(this, to, message)
-    const writer = this.#node.groupFrame()
-    encodeGroupMessage(writer, this.id, message)
-    this.#node.send(to, 'control', writer.finish())
+    this.#sender.sendControl(to, message)
   }
 }

@@ -41,16 +41,15 @@ export class InSyncView {
   inSync(id: LogId, replicas: readonly NodeId[]): readonly NodeId[] {
     const { nodeId, groups, isUp, leaderOf } = this.#options
     const group = groups.get(id)
-    const leader = leaderOf(id)
     const led = group?.raft.role === 'leader' ? group.followers : undefined
+    const leader = led === undefined ? leaderOf(id) : nodeId
     const lagging =
       led?.lagging(this.#lagMsMax) ??
       (leader === undefined ? undefined : this.#laggingAt.get(leader)?.get(id)) ??
       []
-    return replicas.filter(
-      (node) =>
-        (node === nodeId || isUp(node)) && !lagging.includes(node) && led?.isLearner(node) !== true,
-    )
+    const isInSync = (node: NodeId): boolean =>
+      (node === nodeId || isUp(node)) && !lagging.includes(node) && led?.isLearner(node) !== true
+    return replicas.every(isInSync) ? replicas : replicas.filter(isInSync)
   }
 
   /** The same without the benefit of the doubt; undefined: nobody is known to lead, or the leader has yet to say who lags. */
@@ -77,6 +76,7 @@ export class InSyncView {
     const { groups, peers } = this.#options
     const lagging = new Map<LogId, readonly NodeId[]>()
     for (const group of groups.values()) {
+      if (group.raft.role !== 'leader') continue
       const nodes = group.followers.lagging(this.#lagMsMax)
       if (nodes.length > 0) lagging.set(group.id, nodes)
     }

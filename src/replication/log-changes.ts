@@ -79,10 +79,12 @@ export class LogChanges {
 
   #append(batches: readonly WireBatch[]): void {
     const { stored, listener } = this.#options
-    const [first] = batches
+    const first = batches[0]
     const last = batches.at(-1)
     assert(first !== undefined && last !== undefined, 'an append without a batch')
-    const bytes = first.within.subarray(first.at, last.at + last.summary.bytes)
+    const { within, at } = first
+    const end = last.at + last.summary.bytes
+    const bytes = end - at === within.length ? within : within.subarray(at, end)
     stored.append(
       bytes,
       batches.map(({ summary }) => summary),

@@ -8,6 +8,7 @@ import { isKnown, KNOWN_LEVELS, Level } from '../base/format-level.ts'
 import type { VoterSet } from '../base/voter-set.ts'
 import { ClusterNode, type ClusterHandlers } from '../cluster/cluster-node.ts'
 import { FrameKind } from '../cluster/frame-kinds.ts'
+import type { EntrySpace } from '../cluster/transport/frame-builder.ts'
 import type { FrameNotes } from '../cluster/transport/frames.ts'
 import type { Lane, NodeIdentity } from '../cluster/transport/transport.ts'
 import type { Clock, Random } from '../env/env.ts'
@@ -19,13 +20,15 @@ import { tombstoneOf } from '../raft/removal.ts'
 import { BATCH_BYTES_MAX } from '../records/batch-header.ts'
 import { isDiskError } from '../storage/files.ts'
 import type { LogConfig, Store, StoredLog } from '../storage/store.ts'
+import { readEntry } from './batched/entry-codec.ts'
+import { GroupIndex } from './batched/group-index.ts'
 import { CatchUpThrottle } from './catch-up-throttle.ts'
 import { CatchUps } from './catch-ups.ts'
 import { decodeDescriptor, encodeDescriptor, type RaftConfiguration } from './descriptor.ts'
 import { DiskReads } from './disk-reads.ts'
 import { RaftGroup } from './group.ts'
-import { decodeGroupMessage } from './group-codec.ts'
-import { readGroupId } from './group-id.ts'
+import { decodeGroupMessage, type GroupMessage } from './group-codec.ts'
+import { groupIdOf, readGroupId } from './group-id.ts'
 import type { GroupListener } from './group-listener.ts'
 import type { GroupNode } from './group-node.ts'
 import { Healing } from './healing.ts'
@@ -72,6 +75,7 @@ export class MultiRaft implements GroupNode {
   onEstablished: ((group: RaftGroup) => void) | undefined
   readonly #env: AloneOptions['env']
   readonly #groups = new Map<LogId, RaftGroup>()
+  readonly #index = new GroupIndex<RaftGroup>()
   readonly #wakeups: Wakeups
   readonly #unknown = new UnknownGroups((to, frame) => this.send(to, 'control', frame))
   readonly #transfers: LeaderTransfers
@@ -235,6 +239,7 @@ export class MultiRaft implements GroupNode {
       commitMayWait,
     })
     this.#groups.set(id, group)
+    this.#index.add(group)
     if (!this.cluster.fit) group.setFit(false)
     group.start()
     this.cluster.liveness?.opened(id)
@@ -259,6 +264,7 @@ export class MultiRaft implements GroupNode {
     if (group === undefined) return
     group.close()
     this.#groups.delete(id)
+    this.#index.delete(group)
     this.#wakeups.shut(group)
     this.cluster.liveness?.termChanged(id)
   }
@@ -293,6 +299,12 @@ export class MultiRaft implements GroupNode {
 
   send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameNotes): boolean {
     return this.cluster.send(to, lane, frame, notes)
+  }
+
+  addEntry(to: NodeId, lane: Lane, bytes: number): EntrySpace | undefined {
+    const level = Level.BATCHED_FRAMES
+    if (this.store.level < level || !this.knowsLevel(to, level)) return undefined
+    return this.cluster.queueTo(to, lane)?.addEntry(FrameKind.GROUP_BATCH, bytes)
   }
 
   markDirty(group: RaftGroup): void {
@@ -423,7 +435,10 @@ export class MultiRaft implements GroupNode {
   #onFrame(from: NodeIdentity, kind: number, reader: Reader): boolean {
     switch (kind) {
       case FrameKind.GROUP:
-        this.#onGroupFrame(from, reader)
+        this.#deliver(from, decodeGroupMessage(reader))
+        return true
+      case FrameKind.GROUP_BATCH:
+        this.#onBatchedFrame(from, reader.rest())
         return true
       case FrameKind.GROUP_HERE:
         // All groups hear of a node that is down when it is up.
@@ -442,8 +457,22 @@ export class MultiRaft implements GroupNode {
     if (group?.peers.isTracked(from) === true) group.peerUp(from)
   }
 
-  #onGroupFrame(from: NodeIdentity, reader: Reader): void {
-    const message = decodeGroupMessage(reader)
+  #onBatchedFrame(from: NodeIdentity, frame: Uint8Array): void {
+    const voter = voterOf(from.directoryId)
+    for (let at = 0; at < frame.length;) {
+      const entry = readEntry(frame, at)
+      const { keyAt, keyEnd } = entry
+      const group = this.#index.find(frame, keyAt, keyEnd)
+      if (group === undefined) {
+        this.#deliver(from, { ...entry, group: groupIdOf(frame.subarray(keyAt, keyEnd)) })
+      } else if (group.peers.admits(from.nodeId, voter)) {
+        group.receive(from.nodeId, entry)
+      }
+      at = entry.end
+    }
+  }
+
+  #deliver(from: NodeIdentity, message: GroupMessage): void {
     const group = this.#groups.get(message.group)
     if (group === undefined) {
       this.#unknown.onMessage(from.nodeId, message.group, message.message)

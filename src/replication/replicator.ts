@@ -1,34 +1,28 @@
 // The sending side of one group's leader. It asks the core what each follower needs next, reads the bytes, and keeps a bounded window of
 // them in flight. Live batches come from memory in the same event loop turn; a follower that is behind is fed from disk.
 
-import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
+import type { LeaderEpoch, LogId, NodeId, Offset } from '../base/brand.ts'
 import { comparePositions, type Position } from '../base/position.ts'
 import type { InstallPlan, SendPlan } from '../raft/events.ts'
 import type { Raft } from '../raft/raft.ts'
 import type { StoredBytes, StoredLog } from '../storage/store.ts'
 import { StoreError } from '../storage/store.ts'
 import { AppendFrame, type AppendPlan } from './append-frame.ts'
+import { FreshBatches } from './batched/fresh-batches.ts'
 import type { Permit } from './catch-up-throttle.ts'
 import type { GroupCatchUp } from './group-catch-up.ts'
 import type { WireBatch } from './group-codec.ts'
 import type { GroupNode } from './group-node.ts'
+import type { GroupSender } from './group-sender.ts'
 import { OutgoingInstalls } from './outgoing-installs.ts'
+import { SendWindow } from './send-window.ts'
 
 /** The batches of one append have at most this size, but an append has at least one batch. */
 const MESSAGE_BYTES_MAX = 1 << 20
-/** Per follower of one group: bytes that were sent and are not durable there yet. */
-const WINDOW_BYTES_MAX = 8 << 20
-
-interface InFlight {
-  readonly upTo: Position
-  readonly bytes: number
-  readonly permit: Permit | undefined
-}
 
 interface Peer {
   reading: boolean
-  inFlightBytes: number
-  inFlight: InFlight[]
+  readonly window: SendWindow
   /** The follower has lost its snapshot and asked for the leader's. */
   snapshotAsked: boolean
   /** Called when the throttle gives this follower its turn. */
@@ -40,6 +34,7 @@ export interface ReplicatorOptions {
   readonly group: LogId
   readonly stored: StoredLog
   readonly raft: Raft<WireBatch>
+  readonly sender: GroupSender
   readonly catchUp: GroupCatchUp
   /** Schedules `pump` for a later turn. */
   readonly again: () => void
@@ -54,6 +49,7 @@ export class Replicator {
   readonly #group: LogId
   readonly #stored: StoredLog
   readonly #raft: Raft<WireBatch>
+  readonly #sender: GroupSender
   readonly #catchUp: GroupCatchUp
   readonly #again: () => void
   readonly #commitWaits: (() => void) | undefined
@@ -62,6 +58,7 @@ export class Replicator {
   readonly #peers = new Map<NodeId, Peer>()
   /** Built during the current `pump`, in which the core's log and commit don't change. */
   readonly #frames: AppendFrame[] = []
+  #fresh: FreshBatches | undefined
   #promptEpoch: LeaderEpoch | undefined
 
   constructor(options: ReplicatorOptions) {
@@ -69,11 +66,25 @@ export class Replicator {
     this.#group = options.group
     this.#stored = options.stored
     this.#raft = options.raft
+    this.#sender = options.sender
     this.#catchUp = options.catchUp
     this.#again = options.again
     this.#commitWaits = options.commitWaits
     this.#defer = options.defer
     this.#installs = new OutgoingInstalls({ ...options, ready: options.again })
+  }
+
+  /** The leader has appended these batches. They are referenced until the next `pump`. */
+  appended(batches: Uint8Array, from: Offset, end: Position): void {
+    if (this.#fresh !== undefined) this.#fresh.add(batches, end)
+    else if (this.#raft.followers.size > 0) this.#fresh = new FreshBatches(batches, from, end)
+  }
+
+  /** There may be something to send. After most acknowledgements that is only the commit, which needs no `pump` if it may wait. */
+  wake(): void {
+    const commitWaits = this.#commitDelay
+    if (commitWaits !== undefined && this.#raft.hasSentAllButCommit) commitWaits()
+    else this.#again()
   }
 
   pump(): void {
@@ -97,33 +108,25 @@ export class Replicator {
 
   #pumpAll(commitWaits: (() => void) | undefined): void {
     for (const node of this.#raft.followers.keys()) this.#pumpTo(node, commitWaits)
+    this.#fresh = undefined
     this.#closeFrames()
   }
 
   acknowledged(node: NodeId, durable: Position): void {
-    const peer = this.#peers.get(node)
-    if (peer === undefined) return
-    for (;;) {
-      const [oldest] = peer.inFlight
-      if (oldest === undefined || comparePositions(oldest.upTo, durable) > 0) return
-      peer.inFlightBytes -= oldest.bytes
-      peer.inFlight.shift()
-      if (oldest.permit === undefined) continue
-      oldest.permit.release()
-      this.#catchUp.acknowledged(node, oldest.bytes)
-    }
+    const throttledBytes = this.#peers.get(node)?.window.acknowledge(durable) ?? 0
+    if (throttledBytes > 0) this.#catchUp.acknowledged(node, throttledBytes)
   }
 
   /** Whatever is in flight to the node is lost. */
   forget(node: NodeId): void {
-    const peer = this.#peers.get(node)
-    if (peer !== undefined) clearInFlight(peer)
+    this.#peers.get(node)?.window.clear()
     this.#peers.delete(node)
     this.#installs.forget(node)
   }
 
   forgetAll(): void {
-    for (const peer of this.#peers.values()) clearInFlight(peer)
+    for (const peer of this.#peers.values()) peer.window.clear()
+    this.#fresh = undefined
     this.#peers.clear()
     this.#installs.forgetAll()
   }
@@ -142,7 +145,7 @@ export class Replicator {
       if (this.#installs.isReadable(node, plan) && !this.#installs.send(node, plan)) return
       peer.snapshotAsked = false
     }
-    while (!peer.reading && peer.inFlightBytes < WINDOW_BYTES_MAX) {
+    while (!peer.reading && !peer.window.isFull) {
       const plan = this.#next(node)
       if (plan === undefined) return
       if (plan.kind === 'install') {
@@ -163,9 +166,22 @@ export class Replicator {
   /** False: stop pumping for now. */
   #throttleAndSend(node: NodeId, peer: Peer, plan: AppendPlan): boolean {
     const sides = plan.from < plan.below ? this.#catchUp.throttleOf(node, plan.from) : undefined
-    if (sides === undefined) return this.#readAndSend(node, peer, plan, undefined)
+    if (sides === undefined) {
+      return !this.#sendBatched(node, peer, plan) && this.#readAndSend(node, peer, plan, undefined)
+    }
     const permit = this.#node.throttle.acquire(node, sides, peer.resume)
     return permit !== undefined && this.#readAndSend(node, peer, plan, permit)
+  }
+
+  /** Sends this turn's batches, or the commit alone. True: they are sent, and nothing is left for this follower. */
+  #sendBatched(node: NodeId, peer: Peer, plan: AppendPlan): boolean {
+    const fresh = this.#fresh?.carryOut(plan) === true ? this.#fresh : undefined
+    if (fresh === undefined && plan.from < plan.below) return false
+    const run = fresh ?? { from: plan.from, chunks: [], bytes: 0 }
+    if (!this.#sender.batchAppend(node, plan, this.#raft.appendFields, run)) return false
+    this.#raft.sent(node, fresh?.end ?? plan.prev)
+    if (fresh !== undefined) peer.window.add(fresh.end, fresh.bytes, undefined)
+    return true
   }
 
   #readAndSend(node: NodeId, peer: Peer, plan: AppendPlan, permit: Permit | undefined): boolean {
@@ -232,7 +248,7 @@ export class Replicator {
   }
 
   #closeFrames(): void {
-    for (const frame of this.#frames.splice(0)) frame.close()
+    while (this.#frames.length > 0) this.#frames.pop()?.close()
   }
 
   #sendAppend(node: NodeId, frame: AppendFrame, permit: Permit | undefined): boolean {
@@ -245,11 +261,7 @@ export class Replicator {
     const { upTo, bytes } = frame
     this.#raft.sent(node, upTo)
     permit?.sent(bytes)
-    const peer = this.#peer(node)
-    if (bytes > 0) {
-      peer.inFlight.push({ upTo, bytes, permit })
-      peer.inFlightBytes += bytes
-    }
+    if (bytes > 0) this.#peer(node).window.add(upTo, bytes, permit)
     return true
   }
 
@@ -262,7 +274,7 @@ export class Replicator {
     const epoch = plan.epochs.at(-1)?.epoch ?? this.#raft.term
     this.#raft.sent(node, { epoch, offset: plan.begin })
     // A follower that resets its log never acknowledges what was in flight.
-    clearInFlight(this.#peer(node))
+    this.#peer(node).window.clear()
     return true
   }
 
@@ -276,10 +288,14 @@ export class Replicator {
   }
 
   #peer(node: NodeId): Peer {
-    const known = this.#peers.get(node)
-    if (known !== undefined) return known
+    return this.#peers.get(node) ?? this.#addPeer(node)
+  }
+
+  #addPeer(node: NodeId): Peer {
     const peer: Peer = {
-      ...{ reading: false, inFlightBytes: 0, inFlight: [], snapshotAsked: false },
+      reading: false,
+      window: new SendWindow(),
+      snapshotAsked: false,
       resume: () => {
         if (this.#peers.get(node) !== peer) return
         this.#pumpTo(node, this.#commitDelay)
@@ -289,10 +305,4 @@ export class Replicator {
     this.#peers.set(node, peer)
     return peer
   }
-}
-
-function clearInFlight(peer: Peer): void {
-  for (const { permit } of peer.inFlight) permit?.release()
-  peer.inFlight = []
-  peer.inFlightBytes = 0
 }

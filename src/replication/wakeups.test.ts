@@ -7,6 +7,7 @@ import { Wakeups } from './wakeups.ts'
 
 class Group {
   deadlineMs: number
+  readonly raft = { end: { offset: 0 } }
   readonly #name: string
   readonly #trace: string[]
 
@@ -103,9 +104,10 @@ test('commits that wait are told together within a tenth of a second, but not of
     (name) => new Group(name, Infinity, trace),
   )
   wakeups.commitWaits(first!)
-  await time.pass(99)
+  await time.pass(49)
   for (const group of [first!, second!, shut!]) wakeups.commitWaits(group)
   wakeups.shut(shut!)
+  await time.pass(50)
   assert.deepEqual(trace.splice(0), [])
   await time.pass(1)
   assert.deepEqual(trace.splice(0), ['commit first', 'commit second'])
@@ -117,3 +119,26 @@ test('commits that wait are told together within a tenth of a second, but not of
   await time.pass(100)
   assert.deepEqual(trace, [])
 })
+
+for (const [count, withinMs] of [
+  [1, 100],
+  [50, 400],
+  [1_000, 1_000],
+] as const) {
+  test(`${count} busy groups send no commit alone, and send it within ${withinMs} ms of their last append`, async () => {
+    const time = new ManualTimers()
+    const wakeups = new Wakeups({ clock: time, timers: time })
+    const trace: string[] = []
+    const groups = Array.from({ length: count }, () => new Group('busy', Infinity, trace))
+    for (let round = 0; round < 5; round++) {
+      for (const group of groups) {
+        group.raft.end.offset++
+        wakeups.commitWaits(group)
+      }
+      await time.pass(withinMs / 2)
+    }
+    assert.equal(trace.length, 0)
+    await time.pass(withinMs / 2)
+    assert.deepEqual([trace.length, time.size], [count, 0])
+  })
+}

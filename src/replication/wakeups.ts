@@ -9,10 +9,17 @@ const TICK_MS = 10
 /** Groups that may begin an election in one tick: thousands at once would drown the heartbeats. */
 const WOKEN_PER_TICK_MAX = 64
 
-/** A commit that may wait for the next records does so for this long at most. */
-const COMMIT_WAIT_MS = 100
+/**
+ * A commit that may wait travels with its group's next records. It gets a message of its own once the group has appended nothing between
+ * two sweeps. The interval grows with the number of waiting groups, because each of them then appends more rarely.
+ */
+const SWEEP_MS_PER_GROUP = 4
+const SWEEP_MS_MIN = 50
+const SWEEP_MS_MAX = 500
 
-type Group = Pick<RaftGroup, 'deadlineMs' | 'pump' | 'tellCommit' | 'tick'>
+interface Group extends Pick<RaftGroup, 'deadlineMs' | 'pump' | 'tellCommit' | 'tick'> {
+  readonly raft: { readonly end: { readonly offset: number } }
+}
 
 interface Due {
   readonly group: Group
@@ -21,9 +28,10 @@ interface Due {
 
 export class Wakeups {
   readonly #env: { readonly clock: Clock; readonly timers: Timers }
-  readonly #dirty = new Set<Group>()
+  #dirty = new Set<Group>()
   readonly #restless = new Set<Group>()
-  readonly #untold = new Set<Group>()
+  /** The groups whose commit waits, with their log end offset at the last sweep. */
+  readonly #untold = new Map<Group, number | undefined>()
   #telling: Timer | undefined
   #pumping: Timer | undefined
   #ticking: Timer | undefined
@@ -35,23 +43,40 @@ export class Wakeups {
   /** `pump` it at the end of this turn. */
   markDirty(group: Group): void {
     this.#dirty.add(group)
-    this.#pumping ??= this.#env.timers.soon(() => {
-      this.#pumping = undefined
-      const dirty = [...this.#dirty]
-      this.#dirty.clear()
-      for (const each of dirty) each.pump()
-    })
+    this.#pumping ??= this.#env.timers.soon(this.#pump)
   }
 
-  /** Its `tellCommit` is called with those of all others, so their messages leave together. */
+  readonly #pump = (): void => {
+    const dirty = this.#dirty
+    this.#pumping = undefined
+    this.#dirty = new Set()
+    for (const group of dirty) group.pump()
+  }
+
+  /** Its `tellCommit` is called once it has gone quiet. */
   commitWaits(group: Group): void {
-    this.#untold.add(group)
-    this.#telling ??= this.#env.timers.after(COMMIT_WAIT_MS, () => {
-      this.#telling = undefined
-      const untold = [...this.#untold]
-      this.#untold.clear()
-      for (const each of untold) each.tellCommit()
-    })
+    if (this.#untold.has(group)) return
+    this.#untold.set(group, undefined)
+    this.#sweepLater()
+  }
+
+  #sweepLater(): void {
+    const delayMs = Math.max(SWEEP_MS_MIN, SWEEP_MS_PER_GROUP * this.#untold.size)
+    this.#telling ??= this.#env.timers.after(Math.min(delayMs, SWEEP_MS_MAX), () => this.#sweep())
+  }
+
+  #sweep(): void {
+    this.#telling = undefined
+    for (const [group, lastEnd] of this.#untold) {
+      const end = group.raft.end.offset
+      if (end === lastEnd) {
+        this.#untold.delete(group)
+        group.tellCommit()
+      } else {
+        this.#untold.set(group, end)
+      }
+    }
+    if (this.#untold.size > 0) this.#sweepLater()
   }
 
   /** `tick` it when its deadline has come. */

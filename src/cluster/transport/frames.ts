@@ -30,6 +30,13 @@ export function frameHeader(payload: readonly Uint8Array[], crc = payloadCrc(pay
   return header
 }
 
+/** Fills in the header of a frame that was built in place, from `start` to `end`. */
+export function putFrameHeader(bytes: Uint8Array, start: number, end: number): void {
+  const payload = bytes.subarray(start + FRAME_HEADER_BYTES, end)
+  writeU32(bytes, start, payload.length)
+  writeU32(bytes, start + 4, crc32c(payload))
+}
+
 /** Cuts the bytes of one connection into payloads. The first fault ends it: where the next frame begins is lost. */
 export class FrameReader {
   readonly #frameBytesMax: number
@@ -68,10 +75,9 @@ export class FrameReader {
         at = this.#fill(this.#payload, chunk, at, payloads)
         continue
       }
-      const taken = Math.min(FRAME_HEADER_BYTES - this.#headerFilled, chunk.byteLength - at)
-      this.#header.set(chunk.subarray(at, at + taken), this.#headerFilled)
-      this.#headerFilled += taken
-      at += taken
+      while (this.#headerFilled < FRAME_HEADER_BYTES && at < chunk.byteLength) {
+        this.#header[this.#headerFilled++] = chunk[at++]!
+      }
       if (this.#headerFilled < FRAME_HEADER_BYTES) break
       this.#headerFilled = 0
       at = this.#begin(chunk, at, payloads)

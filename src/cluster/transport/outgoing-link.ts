@@ -6,7 +6,7 @@ import { NetError, NO_ENCRYPTION, OTHER_KEY, type Connection } from '../../env/n
 import { keyFor, shouldEncrypt } from './encryption.ts'
 import type { FrameNotes } from './frames.ts'
 import { DiallerHandshake, type DiallerStep, type HandshakeFault } from './handshake.ts'
-import { SendQueue } from './send-queue.ts'
+import { type EntryQueue, SendQueue } from './send-queue.ts'
 import { type ReachFault, reachFaultOf } from './unreached.ts'
 import type { TransportContext } from './transport-context.ts'
 import type { Lane, NodeIdentity, PeerAddress } from './transport.ts'
@@ -100,6 +100,10 @@ export class OutgoingLink {
 
   get pendingBytes(): number {
     return this.#queue?.pendingBytes ?? 0
+  }
+
+  get queue(): EntryQueue | undefined {
+    return this.#queue
   }
 
   /** False: over the high mark. */

@@ -11,6 +11,7 @@ import { Dialler } from './dialler.ts'
 import type { FrameNotes } from './frames.ts'
 import type { IncomingLink, IncomingOwner, LinkRefusal } from './incoming-link.ts'
 import type { DialFault, OutgoingLink, OutgoingOwner } from './outgoing-link.ts'
+import type { EntryQueue } from './send-queue.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { unreachedText } from './unreached.ts'
 import type { TransportContext } from './transport-context.ts'
@@ -123,6 +124,10 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
     if (link !== undefined) return link.send(frame, notes)
     this.#wantsData = true
     return false
+  }
+
+  queueOf(lane: Lane): EntryQueue | undefined {
+    return this.identity === undefined ? undefined : this.#session?.outgoing.get(lane)?.queue
   }
 
   pendingBytes(lane: Lane): number {

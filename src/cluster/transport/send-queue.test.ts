@@ -120,3 +120,59 @@ test('the sender of a frame is told once the connection has taken its last byte'
   connection.onTaken[1]?.()
   assert.deepEqual(told, ['small', 'large'])
 })
+
+function addEntry(queue: SendQueue, value: number, length: number): boolean {
+  const space = queue.addEntry(9, length)
+  space?.bytes.fill(value, space.at, space.at + length)
+  return space !== undefined
+}
+
+const payloadsOf = ({ writes }: FakeConnection): Uint8Array[] =>
+  new FrameReader({ frameBytesMax: MARK }).push(Buffer.concat(writes.flat()))
+
+test('the entries of one turn share a frame, and keep their order with other frames', async () => {
+  const { simulation, connection, queue } = setUp()
+  addEntry(queue, 1, 2)
+  addEntry(queue, 2, 1)
+  queue.push([Uint8Array.of(3)])
+  addEntry(queue, 4, 1)
+  assert.equal(queue.pendingBytes, 31)
+  await simulation.run()
+  addEntry(queue, 5, 1)
+  queue.finish()
+  assert.equal(addEntry(queue, 6, 1), false)
+  assert.equal(connection.writes.length, 2)
+  assert.deepEqual(
+    payloadsOf(connection).map((payload) => payload.join('')),
+    ['9112', '3', '94', '95'],
+  )
+})
+
+test('the memory of entries is reused only after the connection has taken them', () => {
+  const { connection, queue } = setUp()
+  const slabs = () => new Set(connection.writes.flat().map(({ buffer }) => buffer)).size
+  const send = (value: number): void => {
+    addEntry(queue, value, 100_000)
+    connection.pendingBytes = 0
+    queue.flush()
+  }
+  const values = Array.from({ length: 12 }, (_, i) => i)
+  values.forEach(send)
+  assert.deepEqual(
+    payloadsOf(connection).map((payload) => payload.at(-1)),
+    values,
+  )
+  const before = slabs()
+  for (const onTaken of connection.onTaken) onTaken?.()
+  values.slice(0, 8).forEach(send)
+  assert.equal(slabs(), before)
+})
+
+test('entries are refused past the high mark, until the queue has drained', () => {
+  const { connection, queue, drains } = setUp()
+  connection.pendingBytes = MARK + 1
+  assert.equal(addEntry(queue, 1, 1), false)
+  connection.pendingBytes = 0
+  queue.drained()
+  assert.deepEqual([drains, addEntry(queue, 1, 1)], [[0], true])
+})

@@ -4,6 +4,7 @@
 import { assert } from '../../base/assert.ts'
 import type { Timer, Timers } from '../../env/env.ts'
 import type { Connection } from '../../env/network.ts'
+import { type EntrySpace, FrameBuilder } from './frame-builder.ts'
 import { FRAME_HEADER_BYTES, frameHeader, type FrameNotes } from './frames.ts'
 
 /** At most about this much is handed over at once; a connection's high mark is as large. */
@@ -18,8 +19,12 @@ export interface SendQueueOptions {
   readonly onDrain: () => void
 }
 
+export type EntryQueue = Pick<SendQueue, 'addEntry'>
+
 export class SendQueue {
   readonly #options: SendQueueOptions
+  /** Its open frame comes after `#chunks`. */
+  readonly #builder = new FrameBuilder()
   #chunks: Uint8Array[] = []
   #bytes = 0
   /** So many bytes were handed over in all. */
@@ -39,16 +44,14 @@ export class SendQueue {
   }
 
   get pendingBytes(): number {
-    return this.#bytes + (this.#ended ? 0 : this.#options.connection.pendingBytes)
+    if (this.#ended) return 0
+    return this.#bytes + this.#builder.openBytes + this.#options.connection.pendingBytes
   }
 
   /** False: past the high mark, nothing was queued. The chunks must not change until `onTaken` is called. */
   push(payload: readonly Uint8Array[], notes?: FrameNotes): boolean {
-    if (this.#ended) return false
-    if (this.pendingBytes > this.#options.highMarkBytes) {
-      this.#refused = true
-      return false
-    }
+    if (!this.#admit()) return false
+    this.#seal()
     const header = frameHeader(payload, notes?.crc)
     this.#chunks.push(header)
     this.#bytes += FRAME_HEADER_BYTES
@@ -56,11 +59,52 @@ export class SendQueue {
       this.#chunks.push(chunk)
       this.#bytes += chunk.byteLength
     }
-    const onTaken = notes?.onTaken
-    if (onTaken) this.#awaiting.push({ bytes: this.#handedBytes + this.#bytes, onTaken })
-    this.#active = true
-    if (!this.#blocked) this.#flush ??= this.#options.timers.soon(() => this.flush())
+    if (notes?.onTaken !== undefined) this.#onceTaken(notes.onTaken)
     return true
+  }
+
+  /**
+   * Adds an entry of at most `ENTRY_BYTES_MAX` to a frame whose payload is the byte `kind` followed by entries. The frame ends with the
+   * turn, or before the next `push`, so the lane keeps its order. Undefined: past the high mark.
+   */
+  addEntry(kind: number, bytes: number): EntrySpace | undefined {
+    const builder = this.#builder
+    if (!builder.fits(bytes)) {
+      this.#seal()
+      this.#onceTaken(builder.nextSlab(bytes))
+    }
+    if (builder.openBytes === 0 && !this.#admit()) return undefined
+    builder.add(kind, bytes)
+    return builder
+  }
+
+  /** Whether another frame may be queued. If so, it leaves at the end of this turn. */
+  #admit(): boolean {
+    if (this.#ended) return false
+    if (this.pendingBytes > this.#options.highMarkBytes) {
+      this.#refused = true
+      return false
+    }
+    this.#active = true
+    if (!this.#blocked) this.#flush ??= this.#options.timers.soon(this.#endTurn)
+    return true
+  }
+
+  readonly #endTurn = (): void => {
+    this.#flush = undefined
+    this.flush()
+  }
+
+  #seal(): void {
+    if (this.#builder.openBytes === 0) return
+    const frame = this.#builder.seal()
+    this.#chunks.push(frame)
+    this.#bytes += frame.length
+  }
+
+  /** Calls back after the connection has taken all frames so far. */
+  #onceTaken(onTaken: () => void): void {
+    this.#awaiting.push({ bytes: this.#handedBytes + this.#bytes, onTaken })
   }
 
   /** Whether nothing was sent since this was last asked. */
@@ -74,6 +118,7 @@ export class SendQueue {
   flush(): void {
     this.#flush?.cancel()
     this.#flush = undefined
+    this.#seal()
     while (this.#chunks.length > 0 && !this.#blocked && !this.#ended) this.#handOver()
     if (!this.#refused || this.#ended) return
     if (this.pendingBytes >= this.#options.highMarkBytes / 2) return
@@ -90,6 +135,7 @@ export class SendQueue {
   /** Everything goes to the connection now, whatever its mark; nothing more is taken. */
   finish(): void {
     if (this.#ended) return
+    this.#seal()
     if (this.#chunks.length > 0) this.#options.connection.write(this.#chunks)
     this.end()
   }
@@ -97,6 +143,7 @@ export class SendQueue {
   /** What waits is dropped; nothing more is taken. */
   end(): void {
     this.#ended = true
+    this.#seal()
     this.#flush?.cancel()
     this.#flush = undefined
     this.#chunks = []
@@ -128,6 +175,7 @@ export class SendQueue {
 
   /** Returns what tells the senders of the frames that are now handed over whole. */
   #whenTaken(): (() => void) | undefined {
+    if (this.#awaiting.length === 0) return undefined
     const count = this.#awaiting.findLastIndex(({ bytes }) => bytes <= this.#handedBytes) + 1
     if (count === 0) return undefined
     const handed = this.#awaiting.splice(0, count)

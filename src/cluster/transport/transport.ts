@@ -25,6 +25,7 @@ import type { FrameNotes } from './frames.ts'
 import { NONCE_BYTES } from './handshake-messages.ts'
 import { IncomingLink } from './incoming-link.ts'
 import { PeerLinks } from './peer.ts'
+import type { EntryQueue } from './send-queue.ts'
 import { checkConfig } from './transport-config.ts'
 import type { TransportContext } from './transport-context.ts'
 
@@ -237,6 +238,11 @@ export class Transport {
     const bytes = frame.reduce((sum, chunk) => sum + chunk.byteLength, 0)
     assert(bytes > 0 && bytes <= this.#context.frameBytesMax, () => `a frame of ${bytes} bytes`)
     return !this.#closed && this.#peers.get(to)?.send(lane, frame, notes) === true
+  }
+
+  /** For frames that are built in place; do not keep it. Undefined: the peer is down, or the lane is not connected yet. */
+  queueTo(to: NodeId, lane: Lane): EntryQueue | undefined {
+    return this.#peers.get(to)?.queueOf(lane)
   }
 
   /** A connection to the peer's Kafka protocol, by which this node is its client. Fails with NetError (see `dialClient`). */

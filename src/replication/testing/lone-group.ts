@@ -9,6 +9,7 @@ import { Reader } from '../../protocol/reader.ts'
 import { Writer } from '../../protocol/writer.ts'
 import type { AppendAck, AppendRequest, Message } from '../../raft/messages.ts'
 import type { SegmentRange } from '../../storage/store.ts'
+import { readEntry } from '../batched/entry-codec.ts'
 import { UNTHROTTLED } from '../catch-up-throttle.ts'
 import { DiskReads } from '../disk-reads.ts'
 import { FrameKind } from '../../cluster/frame-kinds.ts'
@@ -46,8 +47,12 @@ export class LoneGroup {
   readonly group: RaftGroup
   /** What was asked of the log, the node and the listener, in order. */
   readonly trace: string[] = []
-  /** Since `takeSent`. */
-  sent: Sent[] = []
+  /** Whether the peers take batched frames. */
+  batches = false
+  /** How many messages were entries of such frames. */
+  entries = 0
+  /** Since `takeSent`. An entry is filled after it was added, so it is decoded later. */
+  readonly #sent: (() => Sent)[] = []
   nowMs = 1_000
   /** As the node knows it. */
   deadlineMs = Infinity
@@ -106,9 +111,7 @@ export class LoneGroup {
   }
 
   takeSent(): Sent[] {
-    const sent = this.sent
-    this.sent = []
-    return sent
+    return this.#sent.splice(0).map((decode) => decode())
   }
 
   /** `kind to node`, of what was sent since the last call. */
@@ -265,6 +268,7 @@ export class LoneGroup {
         return writer
       },
       send: (to, lane, frame, notes) => this.#send({ to, lane, ...notes }, frame, tell),
+      addEntry: (to, lane, bytes) => this.#addEntry(to, lane, bytes),
       markDirty: () => tell('dirty'),
       commitWaits: () => tell('commit waits'),
       deadlineMoved: ({ deadlineMs }) => {
@@ -286,6 +290,18 @@ export class LoneGroup {
     }
   }
 
+  #addEntry(to: NodeId, lane: Lane, length: number): ReturnType<GroupNode['addEntry']> {
+    if (!this.batches || !this.takes(lane)) return undefined
+    const frame = new Uint8Array(length).fill(0xee)
+    this.entries++
+    this.#sent.push(() => {
+      const { message, bytes, end } = readEntry(frame, 0)
+      assert(end === length, 'the entry fills its space')
+      return { to, lane, message, bytes, onTaken: undefined }
+    })
+    return { bytes: frame, at: 0 }
+  }
+
   #send(
     { to, lane, crc, onTaken }: { readonly to: NodeId; readonly lane: Lane } & FrameNotes,
     frame: readonly Uint8Array[],
@@ -297,7 +313,7 @@ export class LoneGroup {
     const { message, bytes } = decodeGroupMessage(reader)
     if (!this.takes(lane)) return false
     tell(`send ${message.kind} to ${to}`)
-    this.sent.push({ to, lane, message, bytes, onTaken })
+    this.#sent.push(() => ({ to, lane, message, bytes, onTaken }))
     return true
   }
 }

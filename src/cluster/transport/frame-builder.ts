@@ -1,0 +1,79 @@
+// Builds frames in place, entry by entry, in slabs of memory that are reused. Consecutive frames share a slab, so a peer that does not
+// read pins little more memory than its pending bytes.
+
+import { assert } from '../../base/assert.ts'
+import { FRAME_HEADER_BYTES, putFrameHeader } from './frames.ts'
+
+/** Slabs grow from the first size to the last, so that a quiet connection holds little. */
+const FIRST_SLAB_BYTES = 4 << 10
+const SLAB_BYTES = 256 << 10
+const FREE_SLABS_MAX = 4
+/** The frame header, and the byte that names the frame's kind. */
+const HEAD_BYTES = FRAME_HEADER_BYTES + 1
+
+export const ENTRY_BYTES_MAX = SLAB_BYTES / 2
+
+/** The place of one entry. It must be filled completely before anything else is sent. */
+export interface EntrySpace {
+  readonly bytes: Uint8Array
+  readonly at: number
+}
+
+export class FrameBuilder implements EntrySpace {
+  #slab: Uint8Array = new Uint8Array(0)
+  readonly #free: Uint8Array[] = []
+  /** The open frame lies from `#start` to `#end`, and its last entry begins at `#at`. */
+  #start = 0
+  #at = 0
+  #end = 0
+
+  get bytes(): Uint8Array {
+    return this.#slab
+  }
+
+  get at(): number {
+    return this.#at
+  }
+
+  get openBytes(): number {
+    return this.#end - this.#start
+  }
+
+  fits(entryBytes: number): boolean {
+    return this.#end + HEAD_BYTES + entryBytes <= this.#slab.length
+  }
+
+  /** Adds an entry that `fits` to the open frame, or opens a frame with it. */
+  add(kind: number, entryBytes: number): void {
+    const kindAt = this.#start + FRAME_HEADER_BYTES
+    if (this.openBytes === 0) {
+      this.#slab[kindAt] = kind
+      this.#end += HEAD_BYTES
+    }
+    assert(this.#slab[kindAt] === kind, 'entries of two kinds in one frame')
+    this.#at = this.#end
+    this.#end += entryBytes
+  }
+
+  /** Ends the open frame, and returns it with its header. */
+  seal(): Uint8Array {
+    const frame = Buffer.from(this.#slab.buffer, this.#start, this.openBytes)
+    putFrameHeader(this.#slab, this.#start, this.#end)
+    this.#start = this.#end
+    return frame
+  }
+
+  /** Continues in a slab where the entry fits. Call the result once the connection has taken all frames that were sealed so far. */
+  nextSlab(entryBytes: number): () => void {
+    assert(this.openBytes === 0, 'a frame is open')
+    assert(entryBytes <= ENTRY_BYTES_MAX, 'an entry is too large')
+    const old = this.#slab
+    const size = Math.min(SLAB_BYTES, Math.max(FIRST_SLAB_BYTES, 2 * old.length, 2 * entryBytes))
+    this.#slab = this.#free.pop() ?? new Uint8Array(Buffer.allocUnsafeSlow(size).buffer)
+    this.#start = 0
+    this.#end = 0
+    return () => {
+      if (old.length === SLAB_BYTES && this.#free.length < FREE_SLABS_MAX) this.#free.push(old)
+    }
+  }
+}
