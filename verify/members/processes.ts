@@ -8,6 +8,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { test, type TestContext } from 'node:test'
+import type { ClusterStatus } from '../../src/admin/cluster-status.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 import { releasedBuild, whyMissing } from '../released/checkout.ts'
 import { LATEST_RELEASE } from '../released/releases.ts'
@@ -176,6 +177,10 @@ test(
     await first.stop()
     asAdmin('produce t', 'c\n')
     assert.equal(asAdmin('consume t --until-end'), 'a\nb\nc\n')
-    assert.match(asAdmin('cluster wait'), /3 nodes up/)
+    const { nodes } = JSON.parse(asAdmin('cluster status --json')) as ClusterStatus
+    assert.deepEqual(
+      nodes.map(({ nodeId, up }) => up && nodeId),
+      [2, 3, 4],
+    )
   },
 )
