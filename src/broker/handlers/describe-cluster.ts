@@ -1,5 +1,6 @@
 // DescribeCluster: the nodes under the addresses of the listener that was asked (KIP-700).
 
+import { asNodeId } from '../../base/brand.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { describeCluster } from '../../protocol/messages/describe-cluster.ts'
@@ -17,7 +18,8 @@ const CONTROLLERS = 2
 export class DescribeClusterHandler implements ApiHandler<Request, Response> {
   readonly notes =
     'Nodes that are down are listed as fenced (version 2). The controller endpoint type ' +
-    '(2, KIP-919) is not supported, because every node is both broker and controller.'
+    '(2, KIP-919) is not supported, because every node is both broker and controller. A Chronik-specific tagged field ' +
+    '(10000) names the machine of a shard.'
   readonly #services: Services
 
   constructor(services: Services) {
@@ -49,6 +51,7 @@ export class DescribeClusterHandler implements ApiHandler<Request, Response> {
         port,
         rack,
         isFenced: !nodes.some((node) => node.nodeId === nodeId),
+        machine: controller.image.members.get(asNodeId(nodeId))?.machine ?? null,
       })),
       clusterAuthorizedOperations: operationsOnCluster(
         this.#services.authorizer,

@@ -6,6 +6,7 @@ import { Failure } from '../../base/failure.ts'
 import { listReassignments, reassignPartitions } from '../../client/admin-reassignments.ts'
 import { describeTopics } from '../../client/admin-topics.ts'
 import type { Cluster } from '../../client/cluster.ts'
+import { describeMachines } from '../../client/machines.ts'
 import { retrying } from '../../client/retrying.ts'
 import { planReplicationFactor, type Retarget } from '../../controller/balance/replica-choice.ts'
 import { plural } from '../amounts.ts'
@@ -61,10 +62,11 @@ async function plan(
       replicas: (targets.get(partition) ?? replicas).map(asNodeId),
     }))
   })
+  const machines = await describeMachines(cluster)
   const able = nodes.map(({ id, rack }) => ({
     nodeId: asNodeId(id),
     rack,
-    machine: null,
+    machine: machines.get(id) ?? String(id),
     spareBytes: Infinity,
   }))
   const isInSync = (partition: number, nodeId: number): boolean =>
@@ -74,9 +76,11 @@ async function plan(
     { topic, factor, isInSync },
   )
   if (unplaced.length === 0) return moves
+  const up = new Set(able.map(({ machine }) => machine)).size
+  const unit = up === nodes.length ? 'node' : 'machine'
   throw new Failure(
-    `the replication factor of ${topic} was not changed: ${factor} replicas need ${factor} nodes, ` +
-      `and ${plural(nodes.length, 'node')} ${nodes.length === 1 ? 'is' : 'are'} up`,
+    `the replication factor of ${topic} was not changed: ${factor} replicas need ${factor} ${unit}s, ` +
+      `and ${plural(up, unit)} ${up === 1 ? 'is' : 'are'} up`,
   )
 }
 

@@ -4,12 +4,16 @@
 import { api } from '../message.ts'
 import { array, bool, field, int16, int32, int8, nullable, string, struct } from '../schema.ts'
 
+/** Chronik's own field: the machine of a further shard, named by the node id of its first shard. Kafka's clients skip unknown tags. */
+const MACHINE_TAG = 10_000
+
 const describeClusterBroker = struct([
   field('brokerId', int32),
   field('host', string),
   field('port', int32),
   field('rack', nullable(string), { default: null }),
   field('isFenced', bool, { since: 2 }),
+  field('machine', nullable(string), { tag: MACHINE_TAG, default: null, ignorable: true }),
 ])
 
 export const describeCluster = api({
