@@ -9,12 +9,13 @@ export interface Observation {
   readonly nowMs: number
   /** The epoch in which this node is the controller. */
   readonly epoch: number
-  readonly nodes: number
+  /** The machine of every node. Shards go down together, so they count as one. */
+  readonly machines: ReadonlyMap<NodeId, string>
   readonly down: readonly NodeId[]
 }
 
-/** How many nodes may be down for any of them to count as dead. */
-export const downMaxOf = (nodes: number): number => Math.max(1, Math.floor(nodes / 5))
+/** How many machines may be down for any of them to count as dead. */
+const downMaxOf = (machines: number): number => Math.max(1, Math.floor(machines / 5))
 
 export class Absences {
   readonly #gapMsMax: number
@@ -27,10 +28,11 @@ export class Absences {
   }
 
   observe(observation: Observation): void {
-    const { nowMs, epoch, nodes, down } = observation
+    const { nowMs, epoch, machines, down } = observation
     const isContinuous = this.#last?.epoch === epoch && nowMs - this.#last.nowMs <= this.#gapMsMax
     const known = isContinuous ? this.#sinceMs : undefined
-    const counted = down.length > downMaxOf(nodes) ? [] : down
+    const machinesDown = new Set(down.map((nodeId) => machines.get(nodeId))).size
+    const counted = machinesDown > downMaxOf(new Set(machines.values()).size) ? [] : down
     this.#sinceMs = new Map(counted.map((nodeId) => [nodeId, known?.get(nodeId) ?? nowMs]))
     this.#last = observation
   }

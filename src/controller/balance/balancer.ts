@@ -5,6 +5,7 @@ import type { NodeId } from '../../base/brand.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
 import type { MetadataView } from '../metadata-view.ts'
+import { machineNameOf } from '../placement.ts'
 import { levelRefusal } from '../reassignment/groups.ts'
 import { Absences } from './absences.ts'
 import { inTurns } from './planner.ts'
@@ -65,7 +66,8 @@ export class Balancer {
     const nowMs = env.clock.monotonicMs()
     const nodes = [...image.brokers.values()].map(({ nodeId }) => nodeId)
     const down = nodes.filter((nodeId) => !probe.isUp(nodeId))
-    this.#absences.observe({ nowMs, epoch, nodes: nodes.length, down })
+    const machines = new Map(nodes.map((nodeId) => [nodeId, machineNameOf(image, nodeId)]))
+    this.#absences.observe({ nowMs, epoch, machines, down })
     const state = `${epoch} ${[...image.members.keys()].join()} ${nodes.join()} ${down.join()}`
     if (state !== this.#state || image.reassignments.size > 0) this.#stableSinceMs = nowMs
     this.#state = state

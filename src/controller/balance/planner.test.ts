@@ -246,6 +246,8 @@ test("a dead node's replicas go where they fit, and never onto a machine that ha
 })
 
 test("an absence counts from the controller's election, its last pause, or the end of a larger outage", () => {
+  // Node 6 is a shard of machine 5.
+  const machines = new Map([1, 2, 3, 4, 5, 6].map((id) => [asNodeId(id), String(Math.min(id, 5))]))
   const deadAt = (
     seen: (second: number) => { epoch?: number; down?: number[] } | undefined,
   ): number => {
@@ -254,7 +256,7 @@ test("an absence counts from the controller's election, its last pause, or the e
       const now = seen(second)
       if (now === undefined) continue
       const { epoch = 1, down = [5] } = now
-      absences.observe({ nowMs: second * 1000, epoch, nodes: 5, down: down.map(asNodeId) })
+      absences.observe({ nowMs: second * 1000, epoch, machines, down: down.map(asNodeId) })
       if (absences.downFor(10_000).length > 0) return second
     }
   }
@@ -264,6 +266,7 @@ test("an absence counts from the controller's election, its last pause, or the e
     deadAt((second) => ({ epoch: second < 5 ? 1 : 2 })),
     deadAt((second) => (second > 5 && second < 60 ? undefined : {})),
     deadAt((second) => (second < 30 ? { down: [4, 5] } : {})),
+    deadAt(() => ({ down: [5, 6] })),
   ]
-  assert.deepEqual(times, [10, 16, 15, 70, 40])
+  assert.deepEqual(times, [10, 16, 15, 70, 40, 10])
 })

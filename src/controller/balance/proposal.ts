@@ -33,10 +33,12 @@ export async function proposeBalance(
   if (missed !== undefined) {
     return { obstacle: `Node ${missed} does not respond. Start it or remove it, then balance.` }
   }
-  const leaderless = partitions.find(({ isMeasured }) => !isMeasured)
-  if (leaderless !== undefined) {
-    const name = `${leaderless.topic}-${leaderless.partition}`
-    return { obstacle: `Partition ${name} has no leader. Balance when all partitions are online.` }
+  // A moving partition has no leader while it changes its voters, and is pinned anyway.
+  if (partitions.some(({ isMeasured, isMoving }) => !isMeasured && !isMoving)) {
+    return {
+      obstacle:
+        'A partition has no leader. Balance when "chronik cluster status" shows none as offline.',
+    }
   }
   const present = nodes.filter(({ nodeId }) => !silent.includes(nodeId))
   const pinned = partitions.map((one) => (one.isMoving ? { ...one, isPinned: true } : one))

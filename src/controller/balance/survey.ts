@@ -5,6 +5,7 @@ import type { Timers } from '../../env/env.ts'
 import { Turns } from '../../env/turns.ts'
 import { isLeaving } from '../members/member-image.ts'
 import { logIdOf, type MetadataImage } from '../metadata-image.ts'
+import { machineNameOf } from '../placement.ts'
 import { addingReplicas, membershipOf, nodeIdsOf, targetOf } from '../reassignment/membership.ts'
 import type { BalanceNode, BalancePartition } from './layout.ts'
 import type { BalanceInput } from './planner.ts'
@@ -79,14 +80,14 @@ export async function surveyOf(
       })
     }
   }
-  const machines = brokers.map(({ nodeId }) => image.members.get(nodeId)?.machine ?? null)
+  const machines = brokers.map(({ nodeId }) => machineNameOf(image, nodeId))
   const nodes = brokers.map(({ nodeId, rack }, i): BalanceNode => {
-    const [disk, machine = null] = [disks[i], machines[i]]
+    const [disk, machine] = [disks[i], machines[i]!]
     if (disk === undefined || !probe.takesReplicas(nodeId) || isLeaving(image, nodeId)) {
       return { nodeId, rack, machine, spareBytes: -1 }
     }
     // The nodes of one machine may share a disk.
-    const sharers = machine === null ? 1 : machines.filter((other) => other === machine).length
+    const sharers = machines.filter((other) => other === machine).length
     const usableBytes = (disk.freeBytes - DISK_HEADROOM * disk.totalBytes) / sharers
     return { nodeId, rack, machine, spareBytes: usableBytes - (incomingBytes.get(nodeId) ?? 0) }
   })

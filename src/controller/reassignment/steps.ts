@@ -3,6 +3,7 @@
 import type { LogId, NodeId } from '../../base/brand.ts'
 import type { Voter } from '../../base/voter.ts'
 import { METADATA_LOG_ID, type MetadataImage } from '../metadata-image.ts'
+import { machineNameOf } from '../placement.ts'
 import { type GroupMembership, movingPartitions, nodeIdsOf, without } from './membership.ts'
 import { withStep } from './transitions.ts'
 
@@ -114,7 +115,9 @@ function proposedVoters(choice: StepChoice): readonly Voter[] | undefined {
   }
   const ready = adding.filter(({ nodeId }) => health.isUp(nodeId) && canChange(nodeId))
   const neighbourOf = (added: Voter): Voter | undefined =>
-    removing.find((voter) => shareMachine(image, voter, added))
+    removing.find(
+      (voter) => machineNameOf(image, voter.nodeId) === machineNameOf(image, added.nodeId),
+    )
   const apart = ready.filter((added) => neighbourOf(added) === undefined)
   if (voters.length === 1 && target.length >= 3) {
     return apart.length < 2 ? undefined : [...voters, ...apart.slice(0, 2)]
@@ -130,9 +133,4 @@ function proposedVoters(choice: StepChoice): readonly Voter[] | undefined {
     removing.findLast((voter) => rackOf(voter) === rackOf(added)) ??
     removing.at(-1)
   return [...voters.filter((voter) => voter !== removed), added]
-}
-
-function shareMachine({ members }: Topology, a: Voter, b: Voter): boolean {
-  const machine = members.get(a.nodeId)?.machine ?? null
-  return machine !== null && machine === members.get(b.nodeId)?.machine
 }
