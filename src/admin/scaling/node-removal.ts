@@ -3,20 +3,18 @@
 
 import { asNodeId, type NodeId } from '../../base/brand.ts'
 import type { ClusterProbe } from '../../controller/balance/survey.ts'
-import { logIdOf, type MetadataImage } from '../../controller/metadata-image.ts'
+import { type Departure, furtherShardsOf } from '../../controller/members/removal.ts'
+import type { MetadataImage } from '../../controller/metadata-image.ts'
 import type { MetadataView } from '../../controller/metadata-view.ts'
-import {
-  type EvacuationPlan,
-  type EvacuationRefusal,
-  planEvacuation,
-} from '../../controller/reassignment/evacuation.ts'
+import { machineNameOf } from '../../controller/placement.ts'
 import type { Timers } from '../../env/env.ts'
 import { Turns } from '../../env/turns.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { AdminResult } from '../cluster-admin.ts'
 import type { ReassignmentTracker } from './reassignment-tracker.ts'
+import { previewRemoval, stallReasons, withoutMoves } from './removal-preview.ts'
 import { NO_CONTROLLER, type AdminRefusal, refused, refusedBy } from './results.ts'
-import type { RemovalReport, RemovalState } from './scaling-admin.ts'
+import type { RemovalOptions, RemovalReport, RemovalState } from './scaling-admin.ts'
 
 export interface ScalingParts {
   readonly timers: Timers
@@ -25,10 +23,6 @@ export interface ScalingParts {
   readonly tracker: ReassignmentTracker
   readonly metadataVoters: () => readonly NodeId[]
 }
-
-type Preview = Pick<RemovalReport, 'moves' | 'bytes' | 'obstacles'>
-
-const NO_PREVIEW: Preview = { moves: [], bytes: 0, obstacles: [] }
 
 const ELECTION_MS_MAX = 3_000
 const ELECTION_POLL_MS = 50
@@ -49,27 +43,30 @@ export class NodeRemoval {
     this.#parts = parts
   }
 
-  async describe(id: number, waitMs: number): Promise<AdminResult<RemovalReport>> {
+  async describe(
+    id: number,
+    { waitMs = 0, ...options }: RemovalOptions & { readonly waitMs?: number },
+  ): Promise<AdminResult<RemovalReport>> {
     const { controller, probe, tracker, metadataVoters } = this.#parts
     const nodeId = asNodeId(id)
     if (waitMs > 0) await this.#whileLeaving(nodeId, waitMs)
     if (!controller.image.removedMembers.has(nodeId)) await hasController(this.#parts)
     const { image } = controller
-    const state = stateOf(image, nodeId)
-    if (state === undefined) return unknownNode(image, nodeId)
+    const departure = departureOf(image, nodeId, options)
+    if ('error' in departure) return departure
+    const { nodes } = departure
+    const state = stateOfAll(image, nodes)
     // A node without a controller may never hear of the removal, least of all the removed node itself.
     if (state !== 'removed' && controller.controllerId === undefined) return NO_CONTROLLER
     const { progress } = await tracker.measure()
-    const replicas = state === 'removed' ? 0 : await this.#replicasOn(image, nodeId)
-    const isIdle = state === 'leaving' && replicas > 0 && progress.partitions === 0
+    const replicas = state === 'removed' ? 0 : await this.#replicasOn(image, nodes)
+    const isIdle = state === 'leaving' && progress.partitions === 0
     const preview =
       state === 'member'
-        ? await this.#preview(image, nodeId)
-        : {
-            ...NO_PREVIEW,
-            obstacles: isIdle ? obstaclesOf(this.#plan(image, nodeId).refusals) : [],
-          }
-    const facts = { up: probe.isUp(nodeId), metadataVoter: metadataVoters().includes(nodeId) }
+        ? await previewRemoval(this.#parts, departure)
+        : withoutMoves(isIdle ? stallReasons(this.#parts, departure) : [])
+    const metadataVoter = metadataVoters().some((voter) => nodes.includes(voter))
+    const facts = { up: probe.isUp(nodeId), metadataVoter }
     const { clusterId } = image
     return {
       ok: true,
@@ -77,72 +74,43 @@ export class NodeRemoval {
     }
   }
 
-  async start(id: number): Promise<AdminResult<RemovalState>> {
+  async start(id: number, options: RemovalOptions): Promise<AdminResult<RemovalState>> {
     const { controller } = this.#parts
-    const nodeId = asNodeId(id)
-    const state = stateOf(controller.image, nodeId)
-    if (state === undefined) return unknownNode(controller.image, nodeId)
-    if (state === 'member') {
-      const { obstacles } = await this.#preview(controller.image, nodeId)
+    const departure = departureOf(controller.image, asNodeId(id), options)
+    if ('error' in departure) return departure
+    if (stateOfAll(controller.image, departure.nodes) === 'member') {
+      const { obstacles } = await previewRemoval(this.#parts, departure)
       if (obstacles.length > 0) return refused('REMOVAL_BLOCKED', obstacles.join('\n'))
     }
-    const result = await controller.changeMember({ kind: 'leave', nodeId })
-    if (result.errorCode !== ErrorCode.NONE) return refusedBy(result)
-    return { ok: true, value: { state: stateOf(controller.image, nodeId) ?? 'leaving' } }
-  }
-
-  async undo(id: number): Promise<AdminResult<{ readonly wasLeaving: boolean }>> {
-    const { controller } = this.#parts
-    const nodeId = asNodeId(id)
-    const wasLeaving = stateOf(controller.image, nodeId) === 'leaving'
-    const result = await controller.changeMember({ kind: 'stay', nodeId })
-    if (result.errorCode !== ErrorCode.NONE) return refusedBy(result)
-    return { ok: true, value: { wasLeaving } }
-  }
-
-  #plan(image: MetadataImage, nodeId: NodeId): EvacuationPlan {
-    const { controller, probe } = this.#parts
-    return planEvacuation(image, nodeId, (id) => probe.isUp(id), controller.brokerConfigs())
-  }
-
-  async #preview(image: MetadataImage, nodeId: NodeId): Promise<Preview> {
-    const { controller, probe } = this.#parts
-    const check = await controller.changeMember({ kind: 'leave', nodeId, validateOnly: true })
-    if (check.errorCode !== ErrorCode.NONE) {
-      return { ...NO_PREVIEW, obstacles: [refusedBy(check).error.message] }
+    for (const nodeId of departure.nodes) {
+      const result = await controller.changeMember({ kind: 'leave', nodeId })
+      if (result.errorCode !== ErrorCode.NONE) return refusedBy(result)
     }
-    const plan = this.#plan(image, nodeId)
-    const ids = plan.moves.map(({ topic, partition }) =>
-      logIdOf(image.topics.get(topic)!, partition),
-    )
-    const sizes = await probe.sizesOf(ids)
-    const incomingBytes = new Map<NodeId, number>()
-    const moves = plan.moves.map(({ topic, partition, from, to }, i) => {
-      const size = sizes.get(ids[i]!) ?? 0
-      const added = to.filter((id) => !from.includes(id))
-      for (const id of added) incomingBytes.set(id, (incomingBytes.get(id) ?? 0) + size)
-      return { topic, partition, replicas: from, target: to, bytes: added.length * size }
-    })
-    const obstacles = [...obstaclesOf(plan.refusals), ...(await this.#shortages(incomingBytes))]
-    return { moves, obstacles, bytes: moves.reduce((sum, { bytes }) => sum + bytes, 0) }
+    return { ok: true, value: { state: stateOfAll(controller.image, departure.nodes) } }
   }
 
-  async #shortages(incomingBytes: ReadonlyMap<NodeId, number>): Promise<string[]> {
-    const found = [...incomingBytes].map(async ([nodeId, bytes]) => {
-      const freeBytes = (await this.#parts.probe.diskOf(nodeId))?.freeBytes ?? Infinity
-      if (bytes <= freeBytes) return []
-      const [needed, free] = [Math.ceil(bytes / 1e6), Math.floor(freeBytes / 1e6)]
-      return `Node ${nodeId} would receive ${needed} MB and has ${free} MB of free disk space. Add a node or free disk space first.`
-    })
-    return (await Promise.all(found)).flat()
+  /** Resolves with the nodes that were leaving. */
+  async undo(id: number, options: RemovalOptions): Promise<AdminResult<readonly NodeId[]>> {
+    const { controller } = this.#parts
+    const { image } = controller
+    const departure = departureOf(image, asNodeId(id), options)
+    if ('error' in departure) return departure
+    for (const nodeId of departure.nodes.toReversed()) {
+      const result = await controller.changeMember({ kind: 'stay', nodeId })
+      if (result.errorCode !== ErrorCode.NONE) return refusedBy(result)
+    }
+    return {
+      ok: true,
+      value: departure.nodes.filter((nodeId) => stateOf(image, nodeId) === 'leaving'),
+    }
   }
 
-  async #replicasOn({ topics }: MetadataImage, nodeId: NodeId): Promise<number> {
+  async #replicasOn({ topics }: MetadataImage, nodes: readonly NodeId[]): Promise<number> {
     const turns = new Turns(this.#parts.timers)
     let count = 0
     for (const { partitions } of topics.values()) {
       await turns.take(partitions.length / 50)
-      for (const { replicas } of partitions) if (replicas.includes(nodeId)) count++
+      for (const { replicas } of partitions) if (replicas.some((id) => nodes.includes(id))) count++
     }
     return count
   }
@@ -170,22 +138,29 @@ function stateOf(image: MetadataImage, nodeId: NodeId): RemovalReport['state'] |
   return member && (member.leaving ? 'leaving' : 'member')
 }
 
+/** That of the node whose removal is the least advanced. */
+function stateOfAll(image: MetadataImage, nodes: readonly NodeId[]): RemovalReport['state'] {
+  const states = new Set(nodes.map((nodeId) => stateOf(image, nodeId)))
+  return states.has('member') ? 'member' : states.has('leaving') ? 'leaving' : 'removed'
+}
+
+function departureOf(
+  image: MetadataImage,
+  nodeId: NodeId,
+  { machine = false, mayName = () => true }: RemovalOptions,
+): Departure | AdminRefusal {
+  if (stateOf(image, nodeId) === undefined) return unknownNode(image, nodeId)
+  if (!machine) return { nodes: [nodeId], mayName }
+  const name = machineNameOf(image, nodeId)
+  if (name === String(nodeId))
+    return { nodes: [...furtherShardsOf(image, nodeId), nodeId], mayName }
+  return refused(
+    'UNKNOWN_NODE',
+    `there is no machine ${nodeId}; node ${nodeId} is a shard of machine ${name}`,
+  )
+}
+
 function unknownNode({ members }: MetadataImage, nodeId: NodeId): AdminRefusal {
   const ids = [...members.keys()].toSorted((a, b) => a - b)
   return refused('UNKNOWN_NODE', `there is no node ${nodeId}; the cluster has ${ids.join(', ')}`)
-}
-
-const REMEDIES: Readonly<Record<EvacuationRefusal['kind'], string>> = {
-  'too-few-nodes': 'Add a node first, or lower the replication factor.',
-  'no-majority':
-    'Only a partition with a leader can move. Start the missing nodes, replace their disks and accept the loss, or delete the topic.',
-}
-
-/** One sentence for each kind of refusal. */
-function obstaclesOf(refusals: readonly EvacuationRefusal[]): string[] {
-  return [...Map.groupBy(refusals, ({ kind }) => kind)].map(([kind, alike]) => {
-    const { topic, partition, reason } = alike[0]!
-    const others = alike.length === 1 ? '' : ` (${alike.length} partitions are affected)`
-    return `Partition ${topic}-${partition} ${reason}${others}. ${REMEDIES[kind]}`
-  })
 }

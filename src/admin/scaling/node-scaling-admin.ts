@@ -1,5 +1,6 @@
 // Carries out an operator's reassignments and balance plans. Any node can: it plans from its own metadata, and the controller validates.
 
+import type { NodeId } from '../../base/brand.ts'
 import {
   proposeBalance,
   REASSIGNMENTS_PER_BATCH,
@@ -11,6 +12,7 @@ import {
   type MovingPartition,
   movingPartitions,
   nodeIdsOf,
+  without,
 } from '../../controller/reassignment/membership.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { AdminResult } from '../cluster-admin.ts'
@@ -87,31 +89,30 @@ export class NodeScalingAdmin implements ScalingAdmin {
     }
   }
 
-  removal(nodeId: number, { waitMs } = { waitMs: 0 }): Promise<AdminResult<RemovalReport>> {
-    return this.#removal.describe(nodeId, waitMs)
+  removal(nodeId: number, options = {}): Promise<AdminResult<RemovalReport>> {
+    return this.#removal.describe(nodeId, options)
   }
 
-  removeNode(nodeId: number): Promise<AdminResult<RemovalState>> {
-    return this.#removal.start(nodeId)
+  removeNode(nodeId: number, options = {}): Promise<AdminResult<RemovalState>> {
+    return this.#removal.start(nodeId, options)
   }
 
-  async keepNode(nodeId: number): Promise<AdminResult<RemovalState>> {
-    const undone = await this.#removal.undo(nodeId)
+  async keepNode(nodeId: number, options = {}): Promise<AdminResult<RemovalState>> {
+    const { controller, probe } = this.#parts
+    const undone = await this.#removal.undo(nodeId, options)
     if (!undone.ok) return undone
-    if (undone.value.wasLeaving) {
-      const isHeld = (voters: MovingPartition['reassignment']['target']): boolean =>
-        voters.some((voter) => voter.nodeId === nodeId)
-      const { members } = this.#parts.controller.image
-      // A move that also evacuates another leaving node must finish.
-      const cancelled = await this.#cancel(
-        ({ reassignment: { original, target } }) =>
-          isHeld(original) &&
-          !isHeld(target) &&
-          original.every((voter) => members.get(voter.nodeId)?.leaving === false),
+    const kept = new Set(undone.value)
+    // A move must finish if it also evacuates another leaving node, or if cancelling it would put a replica on a node that is down.
+    const stays = (id: NodeId): boolean => controller.image.members.get(id)?.leaving === false
+    const cancelled = await this.#cancel(({ reassignment: { original, target } }) => {
+      const removed = nodeIdsOf(without(original, target))
+      return (
+        removed.some((id) => kept.has(id)) &&
+        nodeIdsOf(original).every(stays) &&
+        removed.every((id) => probe.isUp(id))
       )
-      if (!cancelled.ok) return cancelled
-    }
-    return { ok: true, value: { state: 'member' } }
+    })
+    return cancelled.ok ? { ok: true, value: { state: 'member' } } : cancelled
   }
 
   /** Cancels all that it can, and fails with the first refusal. */

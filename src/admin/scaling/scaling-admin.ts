@@ -28,6 +28,13 @@ export interface PartitionFilter {
   readonly partition?: number | undefined
 }
 
+export interface RemovalOptions {
+  /** The node is the first shard of a machine, and the request is about all of its shards. */
+  readonly machine?: boolean
+  /** Whether messages may name the topic. Default: all may be named. */
+  readonly mayName?: (topic: string) => boolean
+}
+
 /** A change resolves once the controller has recorded the intent, and is safe to repeat. */
 export interface ScalingAdmin {
   reassignments(): Promise<Reassignments>
@@ -38,9 +45,9 @@ export interface ScalingAdmin {
   /** `waitMs`: while the node is leaving, how long to wait for its removal. */
   removal(
     nodeId: number,
-    options?: { readonly waitMs: number },
+    options?: RemovalOptions & { readonly waitMs?: number },
   ): Promise<AdminResult<RemovalReport>>
-  removeNode(nodeId: number): Promise<AdminResult<RemovalState>>
+  removeNode(nodeId: number, options?: RemovalOptions): Promise<AdminResult<RemovalState>>
   /** Cancels `removeNode`. */
-  keepNode(nodeId: number): Promise<AdminResult<RemovalState>>
+  keepNode(nodeId: number, options?: RemovalOptions): Promise<AdminResult<RemovalState>>
 }

@@ -22,6 +22,7 @@ interface RemoveGiven extends MovingGiven {
   readonly yes?: boolean
   readonly dryRun?: boolean
   readonly undo?: boolean
+  readonly machine?: true
 }
 
 const helpEnd = `
@@ -37,6 +38,7 @@ export function remove(world: () => AdminWorld): Command {
     .description('Moves all replicas off a node and removes it from the cluster.')
     .argument('<node>')
     .option('-y, --yes', 'do not ask for confirmation')
+    .option('--machine', 'remove all shards of the machine whose first shard is this node')
     .option('--dry-run', 'only show what would move')
     .option('--undo', 'cancel a removal that has not finished')
     .option('--no-wait', 'do not wait for the removal to finish')
@@ -45,40 +47,53 @@ export function remove(world: () => AdminWorld): Command {
     .action(async (nodeText: string, given: RemoveGiven, command: Command) => {
       const here = world()
       const node = wholeNumber(nodeText, '<node>')
+      const subject = subjectOf(node, given)
       const client = await AdminClient.open(here, given)
       const moving = new Moving(here, client, given)
       const isText = given.json !== true
       const print = (value: unknown): Promise<void> =>
         here.output.write(`${JSON.stringify(value)}\n`)
       if (given.undo === true && given.dryRun !== true) {
-        const done = await client.change<RemovalState>('remove', { node, undo: true })
+        const done = await client.change<RemovalState>('remove', {
+          node,
+          machine: given.machine,
+          undo: true,
+        })
         if (!isText) return print({ node, ...done })
         return here.say(
-          `node ${node} stays in the cluster; replicas that have moved stay where they are`,
+          `${subject} stays in the cluster; replicas that have moved stay where they are, and moves away from a node that is down continue`,
         )
       }
-      const found = await client.query<RemovalReport>('removal', { node, limit: limitOf(given) })
+      const found = await client.query<RemovalReport>('removal', {
+        node,
+        machine: given.machine?.toString(),
+        limit: limitOf(given),
+      })
       if (found.state === 'member' && found.obstacles.length > 0) {
         throw new Failure(found.obstacles.join('\n'))
       }
-      if (isText && found.state === 'member') await here.output.write(removalText(found))
-      if (given.dryRun === true) return isText ? here.say(stateText(found)) : print(found)
+      if (isText && found.state === 'member')
+        await here.output.write(removalText(found, given.machine === true))
+      if (given.dryRun === true)
+        return isText ? here.say(stateText(subject, found.state)) : print(found)
       if (found.state === 'member' && given.yes !== true) {
-        const question = `Remove node ${node} from the cluster?`
+        const question = `Remove ${subject} from the cluster?`
         const asking = { ask: here.ask, environment: here.environment }
         await confirm(asking, { question, command, nothing: 'nothing was changed' })
       }
       const state = await carryOut({ here, client, moving, given }, found)
-      if (isText) here.say(stateText({ node, state }))
+      if (isText) here.say(stateText(subject, state))
       else await print({ node, state, bytes: found.bytes, moves: found.moves })
     })
 }
 
-function stateText({ node, state }: Pick<RemovalReport, 'node' | 'state'>): string {
+const subjectOf = (node: number, { machine }: RemoveGiven): string =>
+  `${machine === true ? 'machine' : 'node'} ${node}`
+
+function stateText(subject: string, state: RemovalReport['state']): string {
   if (state === 'member') return 'nothing was changed'
-  if (state === 'leaving')
-    return `node ${node} is being removed; keep it running until that is done`
-  return `node ${node} is removed and can be switched off`
+  if (state === 'leaving') return `${subject} is being removed; keep it running until that is done`
+  return `${subject} is removed and can be switched off`
 }
 
 interface Run {
@@ -96,42 +111,52 @@ const CANCELLED_AFTER_POLLS = 5
 async function carryOut(run: Run, found: RemovalReport): Promise<RemovalReport['state']> {
   const { here, client, moving, given } = run
   const { node, clusterId } = found
+  const subject = subjectOf(node, given)
   if (found.state === 'removed') return 'removed'
   await moving.applyThrottle()
   // The node that responds may be the one that leaves.
   const status = await client.status()
-  const { state } = await client.change<RemovalState>('remove', { node })
+  const { state } = await client.change<RemovalState>('remove', { node, machine: given.machine })
   if (state === 'removed' || given.wait !== true) return state
   client.addFallbacks(status)
-  const undo = suggested(here, given, 'cluster remove --undo', `${node}`)
+  const undo = suggested(
+    here,
+    given,
+    `cluster remove --undo${given.machine === true ? ' --machine' : ''}`,
+    `${node}`,
+  )
   here.say(
-    `removing node ${node}; the removal continues if you interrupt this command, and ${undo} cancels it`,
+    `removing ${subject}; the removal continues if you interrupt this command, and ${undo} cancels it`,
   )
   let pollsAsMember = 0
   const check = async (): Promise<string | undefined> => {
     const now = await client.query<RemovalReport>('removal', {
       node,
+      machine: given.machine?.toString(),
       waitMs: REQUEST_WAIT_MS,
       limit: 0,
     })
     if (now.clusterId !== clusterId) {
       throw new Failure(
-        `a node of another cluster responded; check node ${node} with another --http address`,
+        `a node of another cluster responded; check ${subject} with another --http address`,
       )
     }
     if (now.state === 'removed') return undefined
     pollsAsMember = now.state === 'member' ? pollsAsMember + 1 : 0
     if (pollsAsMember >= CANCELLED_AFTER_POLLS)
-      throw new Failure(`the removal of node ${node} was cancelled`)
-    if (now.state === 'member') throw new NobodyAnswers(`node ${node} is not marked as leaving`)
-    return leftText(now)
+      throw new Failure(`the removal of ${subject} was cancelled`)
+    if (now.state === 'member') throw new NobodyAnswers(`${subject} is not marked as leaving`)
+    return leftText(subject, now)
   }
   await moving.poll(check, 0)
   return 'removed'
 }
 
-function leftText({ node, replicas, metadataVoter, obstacles, progress }: RemovalReport): string {
-  const held = `node ${node} holds ${plural(replicas, 'replica')}${metadataVoter ? ' and votes on the metadata' : ''}`
+function leftText(
+  subject: string,
+  { replicas, metadataVoter, obstacles, progress }: RemovalReport,
+): string {
+  const held = `${subject} holds ${plural(replicas, 'replica')}${metadataVoter ? ' and votes on the metadata' : ''}`
   return [held, ...(progress.partitions > 0 ? [progressText(progress)] : []), ...obstacles].join(
     '; ',
   )

@@ -27,6 +27,9 @@ const LONG = { skip: process.env['EXHAUSTIVE_TESTS'] === undefined }
 let cluster: SimCluster
 let env: Env
 let shell: SimCommands
+let hiddenTopic: string | undefined
+const may = (...asked: unknown[]): boolean =>
+  hiddenTopic === undefined || !asked.includes(hiddenTopic)
 
 before(async () => {
   cluster = await SimCluster.start({ nodes: 5 })
@@ -56,7 +59,7 @@ const callHttp: CallHttp = async ({ host }, { method, path: url, body }) => {
   const here = { admin: cluster.node(id).admin, timers: env.timers, scans: new Limiter(1) }
   const handle = handlers[name as keyof typeof handlers] as (...given: unknown[]) => unknown
   try {
-    const value = operation.answer!.parse(await handle(input, here, () => true))
+    const value = operation.answer!.parse(await handle(input, here, may))
     return { status: 200, body: JSON.stringify(value) }
   } catch (error) {
     if (!(error instanceof ApiError)) throw error
@@ -231,6 +234,43 @@ test('a removal waits for the election after the controller has died', async () 
   await cluster.boot(dead)
 })
 
+test('refusals name only the topics that the caller may describe', async (t) => {
+  t.after(() => (hiddenTopic = undefined))
+  const refuses = async (named: RegExp, unnamed: RegExp): Promise<void> => {
+    await fails('remove 4 --yes', named)
+    hiddenTopic = 'payroll'
+    await fails('remove 4 --yes', unnamed)
+    const request = {
+      method: 'POST',
+      path: `${API_PATH}/cluster/remove`,
+      body: { node: 4 },
+    } as Parameters<CallHttp>[1]
+    assert.match(
+      (await cluster.settle(callHttp({ host: 'node-1', port: 6092 }, request))).body,
+      unnamed,
+    )
+    hiddenTopic = undefined
+  }
+  await cluster.create('payroll', { replicas: 4 })
+  await refuses(/factor of payroll\./, /factor of 1 topic\./)
+  await succeeds('reassign payroll 0 --to 4')
+  cluster.kill(4)
+  await cluster.pass(500)
+  await refuses(/Partition payroll-0 has no majority/, /A partition has no majority/)
+  await shell.out('topic delete payroll --yes')
+})
+
+test('undoing the removal of a dead node moves nothing back to it', async () => {
+  const { admin } = cluster.node(1)
+  const moving = () => admin.partitionsOf('orders').some((one) => one.reassignment !== undefined)
+  await succeeds('remove 4 --yes --no-wait')
+  await cluster.until('the moves begin', moving)
+  await succeeds('remove 4 --undo')
+  await succeeds('reassignments --wait')
+  assert.equal(heldBy(4), 0)
+  await cluster.boot(4)
+})
+
 test('the replication factor changes, and limits the removal of a dead node', LONG, async () => {
   assert.match((await shell.run('topic alter orders -r 5')).said, /5 replicas need 5 nodes/)
   await shell.out('topic alter orders --replication-factor 4')
@@ -243,3 +283,33 @@ test('the replication factor changes, and limits the removal of a dead node', LO
   assert.match(await succeeds('remove 4 --yes'), /Node 4 is down[^]*is removed/)
   assert.match(await succeeds('wait'), /3 nodes up/)
 })
+
+test(
+  'the shards of a machine hold one replica of a partition, and are removed together',
+  LONG,
+  async () => {
+    cluster.options.set(7, { machine: '6' })
+    await cluster.join(6, 7)
+    assert.match(
+      (await shell.run('topic alter orders -r 5')).said,
+      /need 5 machines, and 4 machines/,
+    )
+    await shell.out('topic alter orders --replication-factor 4')
+    assert.equal(heldBy(6) + heldBy(7), 5)
+    await fails('remove 6 --yes', /remove 6 --machine/)
+    await fails('remove 7 --machine --yes', /node 7 is a shard of machine 6/)
+    await fails('remove 6 --machine --yes', /Machine 6 can't be removed: 3 nodes would remain/)
+    assert.doesNotMatch(await succeeds('status'), /leaving/)
+    await shell.out('topic alter orders --replication-factor 3')
+    await succeeds('balance --execute')
+    assert.ok(replicas().every((ids) => !ids.includes(6) || !ids.includes(7)))
+    await succeeds('remove 6 --machine --yes --no-wait')
+    await succeeds('remove 6 --machine --undo')
+    assert.doesNotMatch(await succeeds('status'), /leaving/)
+    assert.match(
+      await succeeds('remove 6 --machine --yes'),
+      /Machine 6 is up[^]*machine 6 is removed/,
+    )
+    assert.match(await succeeds('wait'), /3 nodes up/)
+  },
+)

@@ -72,14 +72,8 @@ export function balanceText(plan: BalanceReport): string {
   )
 }
 
-export function removalText({
-  node,
-  up,
-  metadataVoter,
-  replicas,
-  bytes,
-  moves,
-}: RemovalReport): string {
+export function removalText(report: RemovalReport, isMachine: boolean): string {
+  const { node, up, metadataVoter, replicas, bytes, moves } = report
   const table =
     moves.length === 0
       ? ''
@@ -87,7 +81,7 @@ export function removalText({
   const fewer = moves.filter((move) => move.target.length < move.replicas.length)
   const topics = [...new Set(fewer.map(({ topic }) => topic))].join(', ')
   return [
-    `${table}Node ${node} is ${up ? 'up' : 'down'} and holds ${plural(replicas, 'replica')}; removing it copies ${bytesText(bytes)}.`,
+    `${table}${isMachine ? 'Machine' : 'Node'} ${node} is ${up ? 'up' : 'down'} and holds ${plural(replicas, 'replica')}; removing it copies ${bytesText(bytes)}.`,
     ...(fewer.length > 0
       ? [`The replication factor of ${topics} is lowered to fit the smaller cluster.`]
       : []),

@@ -78,7 +78,7 @@ test('a node leaves only if its replicas fit elsewhere, and is removed only when
     (kind) => (node: number) => cluster.change({ kind, nodeId: id(node) }),
   )
   assert.equal(leave!(3), '3')
-  assert.match(leave!(2), /1 node would remain, fewer than the replication factor of t\./)
+  assert.match(leave!(2), /1 node would remain, fewer than the replication factor of 1 topic\./)
   assert.match(remove!(3), /still a metadata voter/)
   assert.deepEqual([stay!(3), leave!(2)], ['3', '2'])
   cluster.voters = [id(1), id(3)]
@@ -86,6 +86,17 @@ test('a node leaves only if its replicas fit elsewhere, and is removed only when
   cluster.apply([{ type: 'topicDeleted', topicId: topic.id }])
   assert.equal(remove!(2), '2')
   assert.deepEqual([...cluster.state.brokers.keys()].toSorted(), ['1', '3'])
+})
+
+test('the first shard of a machine leaves and is removed last', () => {
+  const cluster = new Cluster()
+  assert.deepEqual([cluster.join('a'), cluster.join('b', { machine: '4' })], ['4', '5'])
+  const change = (kind: 'leave' | 'remove', node: number) =>
+    cluster.change({ kind, nodeId: id(node) })
+  assert.match(change('leave', 4), /also runs node 5.*remove 4 --machine/)
+  assert.deepEqual([change('leave', 5), change('leave', 4)], ['5', '4'])
+  assert.match(change('remove', 4), /still has further shards/)
+  assert.deepEqual([change('remove', 5), change('remove', 4)], ['5', '4'])
 })
 
 test('a snapshot keeps members, their marks and removed ids', () => {

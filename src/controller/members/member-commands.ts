@@ -79,7 +79,9 @@ export function decideMemberChange(
   }
   switch (change.kind) {
     case 'leave': {
-      const obstacle = known.leaving ? undefined : leaveObstacle(image, nodeId, broker)
+      // The controller does not know the caller's ACLs.
+      const departure = { nodes: [nodeId], mayName: () => false }
+      const obstacle = known.leaving ? undefined : leaveObstacle(image, departure, broker)
       if (obstacle !== undefined) return refused('INVALID_REPLICATION_FACTOR', obstacle)
       return change.validateOnly === true ? done(nodeId) : updated(known, { leaving: true })
     }

@@ -6,17 +6,54 @@ import type { MetadataImage } from '../metadata-image.ts'
 import { machineCount, placementNodes } from '../placement.ts'
 import { followsClusterSize } from '../reassignment/internal-replication.ts'
 import { holdersOf, nodeIdsOf, replicationFactorOf, targetOf } from '../reassignment/membership.ts'
+import { isLeaving } from './member-image.ts'
 
 const TOPICS_NAMED_MAX = 5
 
-/** Why the other nodes could not take over the node's replicas; undefined: they can. */
+/** Nodes that leave together. */
+export interface Departure {
+  /** One node, or the shards of a machine with its first shard last. */
+  readonly nodes: readonly NodeId[]
+  /** Whether the caller may learn the topic's name. */
+  readonly mayName: (topic: string) => boolean
+}
+
+/** The further shards of the machine whose first shard is this node. */
+export const furtherShardsOf = ({ members }: MetadataImage, nodeId: NodeId): NodeId[] =>
+  [...members.values()]
+    .filter((one) => one.nodeId !== nodeId && one.machine === String(nodeId))
+    .map((one) => one.nodeId)
+
+/** A first shard serves its machine's HTTP port, so it does not leave without the others. */
+export function shardObstacle(image: MetadataImage, nodes: readonly NodeId[]): string | undefined {
+  const first = nodes.at(-1)!
+  const staying = furtherShardsOf(image, first).filter(
+    (id) => !nodes.includes(id) && !isLeaving(image, id),
+  )
+  if (staying.length === 0) return undefined
+  return (
+    `Node ${first} is the first shard of a machine that also runs node ${staying.join(', ')}. ` +
+    `Remove them together with "chronik cluster remove ${first} --machine".`
+  )
+}
+
+/** Why the nodes can't begin to leave; undefined: they can. */
 export function leaveObstacle(
   image: MetadataImage,
-  nodeId: NodeId,
+  departure: Departure,
   broker: BrokerConfigs,
 ): string | undefined {
-  const staying = placementNodes(image, () => true).filter((node) => node.nodeId !== nodeId)
-  if (staying.length === 0) return `Node ${nodeId} can't be removed: no other node would remain.`
+  return shardObstacle(image, departure.nodes) ?? capacityObstacle(image, departure, broker)
+}
+
+function capacityObstacle(
+  image: MetadataImage,
+  { nodes, mayName }: Departure,
+  broker: BrokerConfigs,
+): string | undefined {
+  const subject = `${nodes.length === 1 ? 'Node' : 'Machine'} ${nodes.at(-1)}`
+  const staying = placementNodes(image, () => true).filter(({ nodeId }) => !nodes.includes(nodeId))
+  if (staying.length === 0) return `${subject} can't be removed: no other node would remain.`
   const machines = machineCount(staying)
   const tooWide = [...image.topics.values()]
     .filter((topic) => !followsClusterSize(topic, broker))
@@ -24,12 +61,15 @@ export function leaveObstacle(
     .map(({ name }) => name)
     .toSorted()
   if (tooWide.length === 0) return undefined
-  const more = tooWide.length - TOPICS_NAMED_MAX
+  const named = tooWide.filter(mayName).slice(0, TOPICS_NAMED_MAX)
+  const more = tooWide.length - named.length
   const names =
-    tooWide.slice(0, TOPICS_NAMED_MAX).join(', ') + (more > 0 ? ` and ${more} more` : '')
+    named.length === 0
+      ? `${more} topic${more === 1 ? '' : 's'}`
+      : named.join(', ') + (more > 0 ? ` and ${more} more` : '')
   const unit = machines === staying.length ? 'node' : 'machine'
   return (
-    `Node ${nodeId} can't be removed: ${machines} ${unit}${machines === 1 ? '' : 's'} would remain, fewer than the ` +
+    `${subject} can't be removed: ${machines} ${unit}${machines === 1 ? '' : 's'} would remain, fewer than the ` +
     `replication factor of ${names}. Add a node first, or lower the replication factor.`
   )
 }
@@ -44,6 +84,7 @@ export function removalObstacle(
   const voters =
     group === undefined ? founders : nodeIdsOf([...holdersOf(group), ...targetOf(group)])
   if (voters.includes(nodeId)) return `Node ${nodeId} is still a metadata voter.`
+  if (furtherShardsOf(image, nodeId).length > 0) return `Node ${nodeId} still has further shards.`
   for (const { name, partitions } of image.topics.values()) {
     const held = partitions.find(({ replicas }) => replicas.includes(nodeId))
     if (held !== undefined) return `Node ${nodeId} still holds a replica of ${name}-${held.index}.`

@@ -78,7 +78,7 @@ function cancelledTarget(
   if (gone === undefined) return reassignment.original
   return failed(
     'INVALID_REPLICA_ASSIGNMENT',
-    `The reassignment of ${name} can't be cancelled, because broker ${gone} is leaving the cluster or has left it. ` +
+    `A move away from broker ${gone} can't be cancelled, because that broker is leaving the cluster or has left it. ` +
       'Give the partition another target instead.',
   )
 }

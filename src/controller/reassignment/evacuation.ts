@@ -49,20 +49,21 @@ export interface TargetContext {
   readonly isGone: (node: NodeId) => boolean
 }
 
-/** What would move if the node were marked as leaving, and which partitions could not. */
+/** What would move if the nodes were marked as leaving, and which partitions could not. */
 export function planEvacuation(
   image: MetadataImage,
-  nodeId: NodeId,
+  leaving: readonly NodeId[],
   isUp: (node: NodeId) => boolean,
   broker: BrokerConfigs,
 ): EvacuationPlan {
-  const nodes = placementNodes(image, isUp).filter((node) => node.nodeId !== nodeId)
+  const leaves = (nodeId: NodeId): boolean => leaving.includes(nodeId)
+  const nodes = placementNodes(image, isUp).filter(({ nodeId }) => !leaves(nodeId))
   const planner = new TargetPlanner(image, { nodes, broker, isGone: () => false })
   const moves: PlannedMove[] = []
   const refusals: EvacuationRefusal[] = []
   for (const topic of image.topics.values()) {
     for (const partition of topic.partitions) {
-      if (!partition.replicas.includes(nodeId)) continue
+      if (!partition.replicas.some(leaves)) continue
       const key = { topic: topic.name, partition: partition.index }
       const group = membershipOf(partition)
       const from = nodeIdsOf(targetOf(group))
@@ -76,7 +77,7 @@ export function planEvacuation(
         refusals.push({ ...key, kind: 'no-majority', reason })
       } else {
         // A partition that is moving away already is listed with its voters.
-        moves.push({ ...key, from: from.includes(nodeId) ? from : nodeIdsOf(group.voters), to })
+        moves.push({ ...key, from: from.some(leaves) ? from : nodeIdsOf(group.voters), to })
       }
     }
   }

@@ -163,7 +163,7 @@ test('a dead node that leaves is replaced, and so is a replacement that dies', a
   const preview = () =>
     planEvacuation(
       cluster.image,
-      asNodeId(3),
+      [asNodeId(3)],
       (node) => !cluster.down.has(node),
       cluster.controller.brokerConfigs(),
     )

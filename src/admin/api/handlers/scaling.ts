@@ -1,4 +1,4 @@
-// Reassignments, balancing and the removal of nodes. Lists name only the topics that the caller may describe; totals count all.
+// Reassignments, balancing and the removal of nodes. Lists and messages name only the topics that the caller may describe; totals count all.
 
 import { ApiError } from '../../errors.ts'
 import { type Handlers, withScanSlot } from '../here.ts'
@@ -33,11 +33,17 @@ export const scalingHandlers: Handlers<typeof scalingOperations> = {
     return listed(valueOf(plan), may, limit)
   },
 
-  removal: async ({ query: { node, waitMs, limit } }, { admin: { scaling } }, may) =>
-    listed(valueOf(await scaling.removal(node, { waitMs })), may, limit),
+  removal: async ({ query: { node, machine, waitMs, limit } }, { admin: { scaling } }, may) => {
+    const mayName = (topic: string): boolean => mayDescribeTopic(may, topic)
+    return listed(valueOf(await scaling.removal(node, { machine, mayName, waitMs })), may, limit)
+  },
 
-  removeNode: async ({ body: { node, undo } }, { admin: { scaling } }) =>
-    valueOf(await (undo ? scaling.keepNode(node) : scaling.removeNode(node))),
+  removeNode: async ({ body: { node, machine, undo } }, { admin: { scaling } }, may) => {
+    const options = { machine, mayName: (topic: string) => mayDescribeTopic(may, topic) }
+    return valueOf(
+      await (undo ? scaling.keepNode(node, options) : scaling.removeNode(node, options)),
+    )
+  },
 }
 
 function listed<Answer extends { readonly moves: readonly { readonly topic: string }[] }>(

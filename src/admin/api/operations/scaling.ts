@@ -114,6 +114,12 @@ const removal = named(
   }),
 )
 
+const machine = () =>
+  about(
+    'The node is the first shard of a machine, and the request is about all of its shards.',
+    z._default(z.boolean(), false),
+  )
+
 const FAILURES = ['UNSUPPORTED_VERSION', 'NO_LEADER', 'TIMED_OUT'] as const
 
 export const scalingOperations = {
@@ -201,6 +207,7 @@ export const scalingOperations = {
     summary: 'Shows what the removal of a node would move, or how far it is',
     query: z.strictObject({
       node: index(),
+      machine: machine(),
       waitMs: about(
         'While the node is leaving, waits up to this long for its removal before responding.',
         z._default(whole(0, 5_000), 0),
@@ -214,7 +221,7 @@ export const scalingOperations = {
     method: 'POST',
     path: '/cluster/remove',
     quota: 'request',
-    audit: { action: 'node.remove', input: ['node', 'undo'] },
+    audit: { action: 'node.remove', input: ['node', 'machine', 'undo'] },
     needs: { request: AclOperation.alter },
     subject: 'Cluster',
     summary: 'Starts the removal of a node, or cancels it',
@@ -222,8 +229,9 @@ export const scalingOperations = {
       'The controller moves the replicas of a leaving node away, and then removes the node permanently. The request is safe to repeat.',
     body: z.strictObject({
       node: index(),
+      machine: machine(),
       undo: about(
-        'Keeps the node, and cancels the moves away from it. Replicas that have moved stay where they are.',
+        'Keeps the node, and cancels the moves away from it unless it is down. Replicas that have moved stay where they are.',
         z._default(z.boolean(), false),
       ),
     }),

@@ -1,0 +1,103 @@
+// What the removal of nodes would move, and what stands in its way.
+
+import type { NodeId } from '../../base/brand.ts'
+import type { ClusterProbe } from '../../controller/balance/survey.ts'
+import { type Departure, leaveObstacle, shardObstacle } from '../../controller/members/removal.ts'
+import { logIdOf, type MetadataImage } from '../../controller/metadata-image.ts'
+import type { MetadataView } from '../../controller/metadata-view.ts'
+import { machineNameOf } from '../../controller/placement.ts'
+import {
+  type EvacuationPlan,
+  type EvacuationRefusal,
+  planEvacuation,
+} from '../../controller/reassignment/evacuation.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { refusedBy } from './results.ts'
+import type { RemovalReport } from './scaling-admin.ts'
+
+interface Parts {
+  readonly controller: MetadataView
+  readonly probe: ClusterProbe
+}
+
+type Preview = Pick<RemovalReport, 'moves' | 'bytes' | 'obstacles'>
+
+export const withoutMoves = (obstacles: readonly string[]): Preview => ({
+  moves: [],
+  bytes: 0,
+  obstacles,
+})
+
+export async function previewRemoval(parts: Parts, departure: Departure): Promise<Preview> {
+  const { controller, probe } = parts
+  const check = await controller.changeMember({
+    kind: 'leave',
+    nodeId: departure.nodes[0]!,
+    validateOnly: true,
+  })
+  const { image } = controller
+  // The controller checks one node at a time, and names no topics.
+  const obstacle = leaveObstacle(image, departure, controller.brokerConfigs())
+  if (obstacle !== undefined) return withoutMoves([obstacle])
+  if (check.errorCode !== ErrorCode.NONE) return withoutMoves([refusedBy(check).error.message])
+  const plan = planOf(parts, departure)
+  const ids = plan.moves.map(({ topic, partition }) => logIdOf(image.topics.get(topic)!, partition))
+  const sizes = await probe.sizesOf(ids)
+  const incomingBytes = new Map<NodeId, number>()
+  const moves = plan.moves.map(({ topic, partition, from, to }, i) => {
+    const size = sizes.get(ids[i]!) ?? 0
+    const added = to.filter((id) => !from.includes(id))
+    for (const id of added) incomingBytes.set(id, (incomingBytes.get(id) ?? 0) + size)
+    return { topic, partition, replicas: from, target: to, bytes: added.length * size }
+  })
+  const obstacles = [
+    ...obstaclesOf(plan, departure),
+    ...(await shortages(image, probe, incomingBytes)),
+  ]
+  return { moves, obstacles, bytes: moves.reduce((sum, { bytes }) => sum + bytes, 0) }
+}
+
+/** Why nodes that are leaving are not removed, although nothing moves. */
+export function stallReasons(parts: Parts, departure: Departure): string[] {
+  const shards = shardObstacle(parts.controller.image, departure.nodes)
+  return obstaclesOf(planOf(parts, departure), departure).concat(shards ?? [])
+}
+
+function planOf({ controller, probe }: Parts, { nodes }: Departure): EvacuationPlan {
+  return planEvacuation(controller.image, nodes, (id) => probe.isUp(id), controller.brokerConfigs())
+}
+
+/** The shards of a machine share its disk. */
+async function shortages(
+  image: MetadataImage,
+  probe: ClusterProbe,
+  incomingBytes: ReadonlyMap<NodeId, number>,
+): Promise<string[]> {
+  const machines = Map.groupBy(incomingBytes.keys(), (nodeId) => machineNameOf(image, nodeId))
+  const found = [...machines].map(async ([machine, nodes]) => {
+    const bytes = nodes.reduce((sum, nodeId) => sum + incomingBytes.get(nodeId)!, 0)
+    const freeBytes = (await probe.diskOf(nodes[0]!))?.freeBytes ?? Infinity
+    if (bytes <= freeBytes) return []
+    const receiver = nodes.length === 1 ? `Node ${nodes[0]}` : `Machine ${machine}`
+    const [needed, free] = [Math.ceil(bytes / 1e6), Math.floor(freeBytes / 1e6)]
+    return `${receiver} would receive ${needed} MB and has ${free} MB of free disk space. Add a node or free disk space first.`
+  })
+  return (await Promise.all(found)).flat()
+}
+
+const REMEDIES: Readonly<Record<EvacuationRefusal['kind'], string>> = {
+  'too-few-nodes': 'Add a node first, or lower the replication factor.',
+  'no-majority':
+    'Only a partition with a leader can move. Start the missing nodes, replace their disks and accept the loss, or delete the topic.',
+}
+
+/** One sentence for each kind of refusal. */
+function obstaclesOf({ refusals }: EvacuationPlan, { mayName }: Departure): string[] {
+  return [...Map.groupBy(refusals, ({ kind }) => kind)].map(([kind, alike]) => {
+    const named = alike.find(({ topic }) => mayName(topic))
+    const subject =
+      named === undefined ? 'A partition' : `Partition ${named.topic}-${named.partition}`
+    const others = alike.length === 1 ? '' : ` (${alike.length} partitions are affected)`
+    return `${subject} ${(named ?? alike[0]!).reason}${others}. ${REMEDIES[kind]}`
+  })
+}
