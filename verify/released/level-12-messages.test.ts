@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { NodeClusterProbe } from '../../src/admin/scaling/cluster-probe.ts'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../src/base/brand.ts'
-import type { CallHandler } from '../../src/cluster/calls.ts'
+import type { CallHandler } from '../../src/cluster/rpc.ts'
 import {
   decodeMessage,
   encodeMessage,
