@@ -24,7 +24,7 @@ import type { Latency } from './clients/driver.ts'
 import { producerPerformance } from './clients/kafka-tools.ts'
 import { startProducer } from './clients/phases.ts'
 import { machineLine, measureDisk } from './machine.ts'
-import { Stage } from './stage.ts'
+import { type Costs, Stage } from './stage.ts'
 import { isSystem, type SystemName, systems } from './systems/systems.ts'
 
 const { values: given } = commandLine(import.meta.filename, {
@@ -95,6 +95,8 @@ async function move(cluster: Cluster, targets: readonly PartitionTarget[]): Prom
 const spareNode = ({ processes }: Stage, replicas: readonly number[]): number =>
   processes.ids.find((id) => !replicas.includes(id))!
 
+const cpuText = (costs: Costs): string => `(${costs.serverCpuSeconds.toFixed(1)} s of CPU time)`
+
 const latencyText = ({ p50Ms, p99Ms, p999Ms, maxMs }: Latency): string =>
   `p50 ${p50Ms} ms, p99 ${p99Ms} ms, p99.9 ${p999Ms} ms, max ${maxMs} ms`
 
@@ -120,7 +122,7 @@ async function evacuate(stage: Stage, cluster: Cluster): Promise<void> {
     const during = await producer.during(async () => {
       const { result, costs } = await stage.measured(() => move(cluster, targets))
       console.log(
-        `${systems[system].title}: ${targets.length} partitions moved in ${result.toFixed(1)} s (${costs.serverCpuSeconds.toFixed(1)} s of CPU time)`,
+        `${systems[system].title}: ${targets.length} partitions moved in ${result.toFixed(1)} s ${cpuText(costs)}`,
       )
       await sleep(AFTERMATH_MS)
     })
@@ -146,9 +148,7 @@ async function copy(stage: Stage, cluster: Cluster): Promise<void> {
     const { result, costs } = await stage.measured(() => move(cluster, targets))
     const rate = megabytes / result
     const share = `${((100 * rate) / rateMax).toFixed(0)}% of the ${limit}'s ${rateMax.toFixed(0)} MB/s`
-    console.log(
-      `${megabytes} MB copied at ${rate.toFixed(0)} MB/s, ${share} (${costs.serverCpuSeconds.toFixed(1)} s of CPU time)`,
-    )
+    console.log(`${megabytes} MB copied at ${rate.toFixed(0)} MB/s, ${share} ${cpuText(costs)}`)
   }
   await measure('disk', diskRate)
   const throttle = Number(given.throttle)

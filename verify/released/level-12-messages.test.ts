@@ -90,7 +90,8 @@ test('the controller commands that move partitions', () => {
       ],
       { allowReplicationFactorChange: false, validateOnly: true },
     ],
-    '[[{"topic":"t","partition":0,"replicas":[4,1]},{"topic":"t","partition":1,"replicas":null}],{"allowReplicationFactorChange":false,"validateOnly":true}]',
+    '[[{"topic":"t","partition":0,"replicas":[4,1]},{"topic":"t","partition":1,"replicas":null}],' +
+      '{"allowReplicationFactorChange":false,"validateOnly":true}]',
   )
   assertCall(
     'reportConfigurations',
@@ -124,7 +125,8 @@ test('the controller command that changes members', () => {
         usedIds: [one],
       },
     ],
-    '[{"kind":"join","nodeId":null,"directoryId":"d","raft":"a:1","machine":null,"levels":{"min":1,"max":12},"listenerNames":["SSL"],"usedIds":[1]}]',
+    '[{"kind":"join","nodeId":null,"directoryId":"d","raft":"a:1","machine":null,' +
+      '"levels":{"min":1,"max":12},"listenerNames":["SSL"],"usedIds":[1]}]',
   )
   assertCall(
     'changeMember',

@@ -78,10 +78,11 @@ export function removalText(report: RemovalReport, isMachine: boolean): string {
     moves.length === 0
       ? ''
       : `${textTable(MOVE_HEAD, moves.map(moveCells))}${rest(moves.length, replicas)}\n`
+  const subject = `${isMachine ? 'Machine' : 'Node'} ${node}`
   const fewer = moves.filter((move) => move.target.length < move.replicas.length)
   const topics = [...new Set(fewer.map(({ topic }) => topic))].join(', ')
   return [
-    `${table}${isMachine ? 'Machine' : 'Node'} ${node} is ${up ? 'up' : 'down'} and holds ${plural(replicas, 'replica')}; removing it copies ${bytesText(bytes)}.`,
+    `${table}${subject} is ${up ? 'up' : 'down'} and holds ${plural(replicas, 'replica')}; removing it copies ${bytesText(bytes)}.`,
     ...(fewer.length > 0
       ? [`The replication factor of ${topics} is lowered to fit the smaller cluster.`]
       : []),

@@ -1,4 +1,4 @@
-// Reassignments, balancing and the removal of nodes. Lists and messages name only the topics that the caller may describe; totals count all.
+// Reassignments, balancing and node removal. Lists and messages name only the topics that the caller may describe; totals count all.
 
 import { ApiError } from '../../errors.ts'
 import { type Handlers, withScanSlot } from '../here.ts'

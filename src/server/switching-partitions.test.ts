@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isOffline } from '../admin/cluster-admin.ts'
-import { Moves } from '../server/testing/moves.ts'
-import { SimCluster } from '../server/testing/sim-cluster.ts'
+import { Moves } from './testing/moves.ts'
+import { SimCluster } from './testing/sim-cluster.ts'
 
 test('a partition that changes its voters is offline only if the election takes too long', async () => {
   const sim = SimCluster.off({ nodes: 2 })

@@ -2,14 +2,14 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Producer } from '../../client/producer.ts'
-import { ErrorCode } from '../../protocol/error-codes.ts'
-import { produce } from '../../protocol/messages/produce.ts'
-import { Moves } from '../../server/testing/moves.ts'
-import { SimCluster } from '../../server/testing/sim-cluster.ts'
-import { valuesOf } from '../../server/testing/transaction-script.ts'
-import { batchOf, produceRequest } from '../testing/requests.ts'
-import { HOLD_MS_MAX } from './produce-holds.ts'
+import { Producer } from '../client/producer.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import { produce } from '../protocol/messages/produce.ts'
+import { Moves } from './testing/moves.ts'
+import { SimCluster } from './testing/sim-cluster.ts'
+import { valuesOf } from './testing/transaction-script.ts'
+import { batchOf, produceRequest } from '../broker/testing/requests.ts'
+import { HOLD_MS_MAX } from '../broker/handlers/produce-holds.ts'
 
 async function started() {
   const sim = SimCluster.off({ nodes: 4 })
