@@ -3,7 +3,7 @@
 
 import type { RunningNode, StartWorld } from './commands/start.ts'
 import type { Env, Timer } from '../env/env.ts'
-import { flushCompileCache } from '../env/node/runtime.ts'
+import { flushCompileCache, disabledOptimizationsWarning } from '../env/node/runtime.ts'
 import { tuneGarbageCollector } from '../env/node/garbage-collector.ts'
 import { readSecretFile } from '../env/node/secret-file.ts'
 import { onInputEnd, onSignal } from '../env/node/signals.ts'
@@ -15,7 +15,9 @@ import { chronikOptions } from './options-start.ts'
 /** After the first clients have connected: what would only make the start longer. */
 const STARTED_MS = 3_000
 
-export function tuneOnceStarted({ timers }: Env): Timer {
+export function tuneOnceStarted({ timers, log }: Env): Timer {
+  const warning = disabledOptimizationsWarning()
+  if (warning !== undefined) log.warn(warning)
   return timers.after(STARTED_MS, () => {
     flushCompileCache()
     tuneGarbageCollector()

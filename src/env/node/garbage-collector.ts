@@ -15,8 +15,8 @@
 // What arrives from the network is garbage as soon as the log has copied it, but V8 frees it only when some hundred megabytes have come
 // together. It takes that bound from the capacity flag; the young generation's own size is set when the process starts.
 
-/** Versions of V8 that have the flags; others would remark upon them. */
-const KNOWN_BY = /^13\./
+import { nodeSupports } from './runtime.ts'
+
 export const FLAGS = [
   '--external-memory-accounted-in-global-limit',
   '--heap-growing-percent=75',
@@ -26,7 +26,7 @@ export const FLAGS = [
 
 /** For the whole process, from now on. Loads a module of Node for it, which takes some milliseconds. */
 export function tuneGarbageCollector(): void {
-  if (!KNOWN_BY.test(process.versions.v8)) return
+  if (!nodeSupports('garbage collector tuning')) return
   const { setFlagsFromString } = process.getBuiltinModule('node:v8')
   for (const flag of FLAGS) setFlagsFromString(flag)
 }

@@ -6,8 +6,8 @@
 
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
+import { nodeSupports } from './runtime.ts'
 
-const TRIED_NODES = /^24\./
 /** With less room, one more call of the system costs more than the copy that it saves. */
 export const ROOM_BYTES_MIN = 32 << 10
 const SPARE_BYTES = 64 << 10
@@ -70,7 +70,7 @@ interface SocketInside {
 }
 
 function insideOf(socket: Socket): SocketInside | undefined {
-  if (!TRIED_NODES.test(process.versions.node)) return undefined
+  if (!nodeSupports('in-place socket reads')) return undefined
   const keys = Object.getOwnPropertySymbols(socket)
   const [target, onRead, nextTarget] = ['kBuffer', 'kBufferCb', 'kBufferGen'].map((name) =>
     keys.find(({ description }) => description === name),

@@ -11,7 +11,12 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { compileCacheDirectory, isPrivateDirectory } from './runtime.ts'
+import {
+  compileCacheDirectory,
+  compileCacheRoots,
+  disabledOptimizationsWarning,
+  isPrivateDirectory,
+} from './runtime.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'chronik-compile-cache-'))
 after(() => rmSync(folder, { recursive: true }))
@@ -23,6 +28,23 @@ test('the directory is made, for its user alone, and taken again', () => {
   assert.equal(isPrivateDirectory(path, uid), true)
   if (uid !== undefined) assert.equal(statSync(path).mode & 0o777, 0o700)
   assert.equal(isPrivateDirectory(path, uid), true)
+})
+
+test('the cache directory of a service comes first, if it exists', () => {
+  assert.equal(compileCacheRoots({ CACHE_DIRECTORY: `${folder}:/other`, TMPDIR: '/' })[0], folder)
+  assert.equal(compileCacheRoots({ CACHE_DIRECTORY: join(folder, 'absent'), TMPDIR: '/' })[0], '/')
+})
+
+test('a node says which optimizations an untested Node switches off', () => {
+  assert.equal(disabledOptimizationsWarning('24.21.0'), undefined)
+  assert.match(
+    disabledOptimizationsWarning('26.10.0') ?? '',
+    /without garbage collector tuning on Node 26/,
+  )
+  assert.match(
+    disabledOptimizationsWarning('25.1.0') ?? '',
+    /without in-place socket reads and garbage/,
+  )
 })
 
 test('users have directories of their own', () => {
