@@ -29,6 +29,7 @@ import { installsSuite } from './suites/installs.ts'
 import { librarySuites } from './suites/libraries.ts'
 import { loginsSuite } from './suites/logins.ts'
 import { manualSuite } from './suites/manual.ts'
+import { migrationSuite } from './suites/migration.ts'
 import { mirrorSuite } from './suites/mirror.ts'
 import { objectsSuite } from './suites/objects.ts'
 import { packagesSuite } from './suites/packages.ts'
@@ -69,6 +70,7 @@ const suites: readonly Suite[] = [
   quotasSuite,
   loginsSuite,
   mirrorSuite,
+  migrationSuite,
   ecosystemSuite,
   registrySuite,
   objectsSuite,

@@ -1,14 +1,13 @@
 // MirrorMaker 2 copies a running Kafka to the server, on its defaults: topics with their configs, records, and how far groups are. It logs
 // an error for everything that the server does not take.
 
-import { spawn } from 'node:child_process'
-import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import kafkajs from 'kafkajs'
 import { ended, waitFor } from '../../../src/chaos/processes/process.ts'
 import { KafkaServer } from '../../../verify/processes/kafka-server.ts'
 import { equal } from '../clients/host.ts'
-import { jarsOf } from '../ecosystem/libraries.ts'
+import { startMirrorMaker } from '../ecosystem/mirror-maker.ts'
 import { kafkaLibraries } from '../install.ts'
 import type { Context, Suite } from '../suite.ts'
 
@@ -41,7 +40,7 @@ async function mirror(context: Context): Promise<void> {
     const [from, to] = [source.bootstrap, context.server.bootstrap]
     await copyTopic(from, to, { name: topic, copy: `${topic}-copy` })
     await copyTopic(to, from, { name: `${topic}-copy`, copy: `${topic}-again` })
-    const maker = await startMaker(directory, source.bootstrap, context.server.bootstrap)
+    const maker = await startMirrorMaker(directory, from, to)
     try {
       await compare(context, `old.${topic}`)
     } finally {
@@ -87,44 +86,6 @@ async function copyTopic(
   const configEntries = configs.map((one) => ({ name: one.configName, value: one.configValue }))
   await target.createTopics({ topics: [{ topic: copy, numPartitions: 1, configEntries }] })
   await Promise.all([source.disconnect(), target.disconnect()])
-}
-
-/** Its defaults, but for the intervals, and for the replicas of its own topics on single nodes. */
-async function startMaker(directory: string, from: string, to: string) {
-  const libraries = path.join(await jarsOf('mirror'), '*')
-  const ownTopics = ['checkpoints', 'heartbeats', 'offset-syncs'].map((name) => `${name}.topic`)
-  const storage = ['offset', 'status', 'config'].map((name) => `${name}.storage`)
-  const properties = [
-    'clusters = old, new',
-    `old.bootstrap.servers = ${from}`,
-    `new.bootstrap.servers = ${to}`,
-    'old->new.enabled = true',
-    'sync.group.offsets.enabled = true',
-    ...[...ownTopics, ...storage].map((name) => `${name}.replication.factor = 1`),
-    'replication.factor = 1',
-    ...['refresh.topics', 'sync.topic.configs', 'emit.checkpoints', 'sync.group.offsets'].map(
-      (name) => `${name}.interval.seconds = 3`,
-    ),
-  ]
-  const file = path.join(directory, 'mirror.properties')
-  writeFileSync(file, properties.join('\n'))
-  const logging = path.join(directory, 'log4j2.properties')
-  const appender = 'appender.out'
-  writeFileSync(
-    logging,
-    [
-      `${appender}.type = Console\n${appender}.name = out`,
-      `${appender}.layout.type = PatternLayout\n${appender}.layout.pattern = %p %c{1}: %m%n%throwable{3}`,
-      'rootLogger.level = WARN\nrootLogger.appenderRef.out.ref = out',
-    ].join('\n'),
-  )
-  const log = path.join(directory, 'mirror.log')
-  const out = openSync(log, 'w')
-  const main = 'org.apache.kafka.connect.mirror.MirrorMaker'
-  const settings = [`-Dlog4j2.configurationFile=${logging}`, '-Xmx512m', '-cp', libraries]
-  const child = spawn('java', [...settings, main, file], { stdio: ['ignore', out, out] })
-  closeSync(out)
-  return { child, log }
 }
 
 /** Waits until everything has come. */

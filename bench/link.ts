@@ -1,0 +1,189 @@
+// The cluster link from one default Kafka broker to one Chronik node: a backlog beside MirrorMaker 2, lag, and promotion.
+//   node bench/link.ts [backlog] [lag] [promotion]    --megabytes N (2000)  --seconds N (20)
+
+import { spawn } from 'node:child_process'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import type { ChildProcess } from 'node:child_process'
+import { PORTS } from '../src/chaos/processes/nodes.ts'
+import { ended, runOk, sleep, waitFor } from '../src/chaos/processes/process.ts'
+import { listTopics } from '../src/client/admin-topics.ts'
+import { findOffsets } from '../src/client/partition-offsets.ts'
+import { freePorts } from '../src/env/node/testing/free-ports.ts'
+import { startMirrorMaker } from '../test/compat/ecosystem/mirror-maker.ts'
+import { provide } from '../test/compat/install.ts'
+import { commandLine } from '../tools/command-line.ts'
+import { drive } from './clients/driver.ts'
+import { producerPerformance } from './clients/kafka-tools.ts'
+import { killChildren, machineLine, sampleProcess } from './machine.ts'
+import { Stage } from './stage.ts'
+import type { SystemName } from './systems/systems.ts'
+
+const { values: given, positionals } = commandLine(import.meta.filename, {
+  allowPositionals: true,
+  options: {
+    megabytes: { type: 'string', default: '2000' },
+    seconds: { type: 'string', default: '20' },
+  },
+})
+
+const CHRONIK = path.resolve(import.meta.dirname, '../bin/chronik')
+const RECORD_BYTES = 1000
+const TIMEOUT_MS = 600_000
+const directory = mkdtempSync(path.join(tmpdir(), 'chronik-link-bench-'))
+
+async function withSystem(system: SystemName, use: (stage: Stage) => Promise<void>): Promise<void> {
+  const stage = new Stage({
+    system,
+    nodes: 1,
+    directory,
+    portBase: await freePorts(PORTS),
+    warmupSeconds: 0,
+    seconds: 0,
+    backlogMegabytes: 0,
+    slowest: () => NaN,
+  })
+  try {
+    await stage.open()
+    await use(stage)
+  } finally {
+    await stage.close()
+  }
+}
+
+const linkFlags = (source: Stage, destination: Stage, topic: string): string[] => [
+  ...['--from', source.bootstrap, '--bootstrap', destination.bootstrap, '--topic', topic],
+]
+
+const startLink = (flags: readonly string[]): ChildProcess =>
+  spawn(CHRONIK, ['link', 'start', ...flags], { stdio: ['ignore', 'ignore', 'inherit'] })
+
+async function kill(child: ChildProcess): Promise<void> {
+  child.kill('SIGKILL')
+  await ended(child)
+}
+
+/** Resolves with the topic's number of records, once the topic exists and has at least so many. */
+function untilRecords(stage: Stage, topic: string, atLeast: number): Promise<number> {
+  return stage.withCluster((cluster) =>
+    waitFor(`${atLeast} records in ${topic}`, TIMEOUT_MS, async () => {
+      const found = (await listTopics(cluster)).find(({ name }) => name === topic)
+      if (found === undefined) return undefined
+      const asked = found.partitions.map((_, partition) => ({
+        topic,
+        partition,
+        at: 'end' as const,
+      }))
+      const records = (await findOffsets(cluster, asked)).reduce((sum, end) => sum + end.offset, 0)
+      return records >= atLeast ? records : undefined
+    }),
+  )
+}
+
+/** The time counts from the first copied record, so MirrorMaker's slow start does not. */
+async function backlog(source: Stage): Promise<void> {
+  const topic = 'backlog'
+  const records = (Number(given.megabytes) * 1e6) / RECORD_BYTES
+  await source.createTopic(topic, 12)
+  const what = { access: source.access, topic, recordBytes: RECORD_BYTES, settings: ['acks=all'] }
+  await producerPerformance(what, { records, warmupRecords: 1 }, TIMEOUT_MS)
+  await runOk('sync', [], { timeoutMs: TIMEOUT_MS })
+  for (const copier of ['chronik link', 'MirrorMaker 2']) {
+    await withSystem('chronik', async (destination) => {
+      const [child, copy] =
+        copier === 'chronik link'
+          ? [startLink(linkFlags(source, destination, topic)), topic]
+          : [
+              (await startMirrorMaker(directory, source.bootstrap, destination.bootstrap)).child,
+              `old.${topic}`,
+            ]
+      const first = await untilRecords(destination, copy, 1)
+      const startedMs = performance.now()
+      await untilRecords(destination, copy, records)
+      const rate = ((records - first) * RECORD_BYTES) / 1000 / (performance.now() - startedMs)
+      const { peakMegabytes, cpuSeconds } = sampleProcess(child.pid!)
+      await kill(child)
+      console.log(
+        `${copier}: ${rate.toFixed(0)} MB/s, peak memory ${peakMegabytes.toFixed(0)} MB, CPU time ${cpuSeconds.toFixed(1)} s`,
+      )
+    })
+  }
+}
+
+/** Creates a topic in the source, and runs `measure` while a link follows it. */
+async function whileLinked(
+  source: Stage,
+  { topic, partitions }: { readonly topic: string; readonly partitions: number },
+  measure: (destination: Stage) => Promise<void>,
+): Promise<void> {
+  await source.createTopic(topic, partitions)
+  await withSystem('chronik', async (destination) => {
+    const link = startLink(linkFlags(source, destination, topic))
+    await untilRecords(destination, topic, 0)
+    await sleep(2000)
+    await measure(destination)
+    await kill(link)
+  })
+}
+
+/** An upper bound of the lag: from when a record was due to be sent to the source until a consumer of the destination has it. */
+function lag(source: Stage): Promise<void> {
+  const what = { topic: 'steady', partitions: 100, recordBytes: RECORD_BYTES, rate: 10_000 }
+  return whileLinked(source, what, async (destination) => {
+    // librdkafka sends one request per partition, and the broker can't keep up with batches of one record.
+    const settings = [
+      'producer.linger.ms=100',
+      `consumer.bootstrap.servers=${destination.bootstrap}`,
+    ]
+    const times = { warmupSeconds: 8, seconds: Number(given.seconds) }
+    const { endToEnd, acknowledgement } = await drive({
+      ...what,
+      ...times,
+      bootstrap: source.bootstrap,
+      consumers: 1,
+      settings,
+    })
+    console.log(
+      `lag at 10 MB/s: p50 ${endToEnd.p50Ms} ms, p99 ${endToEnd.p99Ms} ms, including the source's acknowledgement (p99 ${acknowledgement.p99Ms} ms)`,
+    )
+  })
+}
+
+function promotion(source: Stage): Promise<void> {
+  const what = {
+    topic: 'wide',
+    partitions: 1000,
+    recordBytes: RECORD_BYTES,
+    rate: 1000,
+    warmupSeconds: 0,
+  }
+  return whileLinked(source, what, async (destination) => {
+    const settings = ['producer.enable.idempotence=true']
+    await drive({ ...what, bootstrap: source.bootstrap, seconds: 5, settings })
+    const flags = linkFlags(source, destination, what.topic)
+    const { ms } = await runOk(CHRONIK, ['link', 'promote', '--yes', ...flags], {
+      timeoutMs: TIMEOUT_MS,
+    })
+    // Fails unless every partition takes a record.
+    await drive({ ...what, bootstrap: destination.bootstrap, seconds: 1, settings })
+    console.log(`promotion of 1,000 partitions: ${ms} ms from the producer's end`)
+  })
+}
+
+const parts = new Map([backlog, lag, promotion].map((part) => [part.name, part]))
+const unknown = positionals.find((name) => !parts.has(name))
+if (unknown !== undefined) throw new Error(`${unknown}: there is no such part; see --help`)
+const why = await provide('java')
+if (why !== undefined) throw new Error(why)
+process.once('exit', () => {
+  killChildren()
+  rmSync(directory, { recursive: true, force: true })
+})
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
+console.log(machineLine())
+await withSystem('kafka', async (source) => {
+  for (const [name, part] of parts) {
+    if (positionals.length === 0 || positionals.includes(name)) await part(source)
+  }
+})

@@ -1,0 +1,48 @@
+// MirrorMaker 2 between two single nodes. It copies the topic `name` to `old.name`.
+
+import { type ChildProcess, spawn } from 'node:child_process'
+import { closeSync, openSync, writeFileSync } from 'node:fs'
+import path from 'node:path'
+import { jarsOf } from './libraries.ts'
+
+/** Its defaults, but for the intervals, and for the replicas of its own topics on single nodes. */
+export async function startMirrorMaker(
+  directory: string,
+  from: string,
+  to: string,
+): Promise<{ readonly child: ChildProcess; readonly log: string }> {
+  const libraries = path.join(await jarsOf('mirror'), '*')
+  const ownTopics = ['checkpoints', 'heartbeats', 'offset-syncs'].map((name) => `${name}.topic`)
+  const storage = ['offset', 'status', 'config'].map((name) => `${name}.storage`)
+  const properties = [
+    'clusters = old, new',
+    `old.bootstrap.servers = ${from}`,
+    `new.bootstrap.servers = ${to}`,
+    'old->new.enabled = true',
+    'sync.group.offsets.enabled = true',
+    ...[...ownTopics, ...storage].map((name) => `${name}.replication.factor = 1`),
+    'replication.factor = 1',
+    ...['refresh.topics', 'sync.topic.configs', 'emit.checkpoints', 'sync.group.offsets'].map(
+      (name) => `${name}.interval.seconds = 3`,
+    ),
+  ]
+  const file = path.join(directory, 'mirror.properties')
+  writeFileSync(file, properties.join('\n'))
+  const logging = path.join(directory, 'log4j2.properties')
+  const appender = 'appender.out'
+  writeFileSync(
+    logging,
+    [
+      `${appender}.type = Console\n${appender}.name = out`,
+      `${appender}.layout.type = PatternLayout\n${appender}.layout.pattern = %p %c{1}: %m%n%throwable{3}`,
+      'rootLogger.level = WARN\nrootLogger.appenderRef.out.ref = out',
+    ].join('\n'),
+  )
+  const log = path.join(directory, 'mirror.log')
+  const out = openSync(log, 'w')
+  const main = 'org.apache.kafka.connect.mirror.MirrorMaker'
+  const settings = [`-Dlog4j2.configurationFile=${logging}`, '-Xmx512m', '-cp', libraries]
+  const child = spawn('java', [...settings, main, file], { stdio: ['ignore', out, out] })
+  closeSync(out)
+  return { child, log }
+}

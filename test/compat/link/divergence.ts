@@ -1,0 +1,58 @@
+// The source loses records that were copied, while no link runs. It then grows past the copy, so end offsets show nothing.
+
+import assert from 'node:assert/strict'
+import { sleep, waitFor } from '../../../src/chaos/processes/process.ts'
+import { dump, type Migration, produce } from './migration.ts'
+
+const values = (prefix: string, count: number): string[] =>
+  Array.from({ length: count }, (_, i) => `${prefix} ${i}`)
+
+export async function stopOnDivergence(migration: Migration): Promise<void> {
+  const { from, to, source, admin } = migration
+  const [first, second] = [source.brokers[0]!, source.brokers[1]!]
+  const unclean = { 'unclean.leader.election.enable': 'true' }
+  const harmed = ['diverged', 'recreated']
+  for (const topic of [...harmed, 'healthy']) {
+    await migration.createTopic(topic, 1, unclean)
+    await produce(from, topic, values('kept', 10))
+  }
+  await second.stop()
+  await produce(from, 'diverged', values('lost', 10))
+  let link = migration.spawnLink('start')
+  for (const topic of harmed) await migration.untilCopied(link, topic)
+  await link.stop()
+  const copies = () => Promise.all(harmed.map((topic) => dump(to, topic)))
+  const before = await copies()
+
+  await first.kill()
+  await sleep(source.sessionTimeoutMs + 1000)
+  await second.start()
+  // Batches of the same sizes, so that the copy ends at a batch boundary of the new log too.
+  for (const prefix of ['other', 'more']) await produce(from, 'diverged', values(prefix, 10))
+  assert.equal((await dump(from, 'diverged'))[10]?.[5], 'other 0', 'the election was unclean')
+  await first.start()
+  await admin.deleteTopics({ topics: ['recreated'], timeout: 60_000 })
+  await waitFor('the deletion', 60_000, async () =>
+    (await admin.listTopics()).includes('recreated') ? undefined : true,
+  )
+  await sleep(3000) // ZooKeeper holds the name until the brokers have deleted their replicas
+  await migration.createTopic('recreated', 1)
+  for (const prefix of ['other', 'more']) await produce(from, 'recreated', values(prefix, 10))
+  await produce(from, 'healthy', values('later', 10))
+
+  link = migration.spawnLink('start')
+  await migration.untilCopied(link, 'healthy')
+  const refusal = await migration.refusal('promote', '--yes', '--wait', '10')
+  for (const topic of harmed) {
+    await link.prints(new RegExp(`topic=${topic}|${topic}-0`))
+    assert.ok(refusal.includes(topic), refusal)
+  }
+  await migration.refusal('verify')
+  assert.deepEqual(await copies(), before)
+
+  await source.close()
+  await migration.link('failover', '--yes')
+  assert.deepEqual(await copies(), before)
+  await produce(to, 'diverged', ['after the failover'])
+  assert.equal((await dump(to, 'diverged')).at(-1)?.[5], 'after the failover')
+}

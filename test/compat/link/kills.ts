@@ -1,0 +1,159 @@
+// A whole migration with 50 kills of the link, the promotion, the source's brokers and our nodes.
+
+import assert from 'node:assert/strict'
+import { randomInt } from 'node:crypto'
+import kafkajs from 'kafkajs'
+import { sleep, waitFor } from '../../../src/chaos/processes/process.ts'
+import type { Program } from '../program.ts'
+import { dump, finish, ISOLATION_LEVELS, type Migration, produce } from './migration.ts'
+
+const COPY_KILLS = 36
+const PROMOTION_KILLS = 14
+const PARTITIONS = { codecs: 3, transactions: 2, trimmed: 1, growing: 1 }
+const COMPACTED = {
+  'cleanup.policy': 'compact',
+  'segment.ms': '1000',
+  'min.cleanable.dirty.ratio': '0.01',
+}
+/** applications.py: eight producers write one record to each of three partitions. */
+const EARLY_RECORDS = 24
+
+export async function migrateUnderKills(migration: Migration): Promise<void> {
+  const { from, to } = migration
+  for (const [topic, count] of Object.entries(PARTITIONS)) await migration.createTopic(topic, count)
+  await migration.createTopic('compacted', 1, COMPACTED)
+  await createTopicWithGaps(migration)
+  const early = await migration.application('early_producers', to)
+  const writers = await migration.application('writers', from)
+  const transactions = await migration.application('transactions', from)
+  const group = await migration.application('group', from)
+  await trim(migration)
+  await migration.link('check')
+
+  const link = await killWhileCopying(migration)
+  await finish(group)
+  const openTransaction = await migration.application('open_transaction', from)
+  assert.match(await migration.refusal('promote', '--yes', '--wait', '10'), /codecs/)
+  await finish(writers)
+  await finish(transactions)
+  await migration.untilCopied(link, 'transactions')
+  assert.match(await migration.refusal('promote', '--yes', '--wait', '10'), /open transaction/)
+  await finish(openTransaction)
+  await killWhilePromoting(migration)
+  await migration.link('promote', '--yes')
+  assert.ok(!link.hasEnded, link.output)
+
+  await compareDumps(migration)
+  await migration.link('verify')
+  await checkGroupResumes(migration, group)
+  await finish(early)
+  const written = (await dump(to, 'codecs')).filter((record) => record[5].startsWith('early'))
+  assert.equal(written.length, EARLY_RECORDS, 'records of producers that connected early')
+}
+
+/** Compacted once and never again, so that both clusters must show the same gaps. */
+async function createTopicWithGaps(migration: Migration): Promise<void> {
+  const { from, admin } = migration
+  await migration.createTopic('gaps', 1, COMPACTED)
+  let count = 0
+  await waitFor('compaction in the source', 120_000, async () => {
+    await produce(from, 'gaps', [`kept-${count}:a`, 'replaced:b', 'replaced:c'])
+    await produce(from, 'gaps', ['replaced:d'])
+    count += 4
+    await sleep(500)
+    return (await dump(from, 'gaps')).length < count - 10 ? true : undefined
+  })
+  const configEntries = [{ name: 'cleanup.policy', value: 'delete' }]
+  const resources = [{ type: kafkajs.ConfigResourceTypes.TOPIC, name: 'gaps', configEntries }]
+  await admin.alterConfigs({ validateOnly: false, resources })
+}
+
+/** Batches have three records, so the new log start lies inside one. */
+async function trim({ admin }: Migration): Promise<void> {
+  const [offsets] = await admin.fetchTopicOffsets('trimmed')
+  const partitions = [{ partition: 0, offset: String(Number(offsets?.high) - 50) }]
+  await admin.deleteTopicRecords({ topic: 'trimmed', partitions })
+}
+
+/** Returns the last link, which still runs. */
+async function killWhileCopying(migration: Migration): Promise<Program> {
+  let link = migration.spawnLink('start')
+  for (let kill = 1; kill <= COPY_KILLS; kill++) {
+    await link.until('the start of the link', () => link.output !== '')
+    await sleep(randomInt(2000))
+    assert.ok(!link.hasEnded, link.output)
+    if (kill === 8) await trim(migration)
+    if (kill === 10) {
+      await migration.admin.createPartitions({ topicPartitions: [{ topic: 'growing', count: 4 }] })
+    }
+    if (kill % 14 === 0) await killBroker(migration, kill / 14 - 1)
+    else if (kill % 3 === 0) await killNode(migration)
+    else {
+      await link.stop()
+      link = migration.spawnLink('start')
+    }
+  }
+  return link
+}
+
+/** Each promotion lives longer than the one before, so that the kills meet all of its steps. */
+async function killWhilePromoting(migration: Migration): Promise<void> {
+  for (let kill = 1; kill <= PROMOTION_KILLS; kill++) {
+    const promotion = migration.spawnLink('promote', '--yes')
+    await sleep(400 * kill + randomInt(400))
+    if (kill === 3) await killBroker(migration, 0, promotion)
+    else if (kill % 4 === 0) await Promise.all([killNode(migration), promotion.stop()])
+    else await promotion.stop()
+  }
+}
+
+async function killNode({ nodes }: Migration): Promise<void> {
+  const id = 1 + randomInt(nodes.ids.length)
+  await nodes.kill(id)
+  await nodes.start(id)
+}
+
+/** Returns when the broker is in sync again: Kafka may lose acknowledged records if the other one dies sooner. */
+async function killBroker({ source, admin }: Migration, id: number, also?: Program): Promise<void> {
+  await source.brokers[id]!.kill()
+  await also?.stop()
+  await sleep(source.sessionTimeoutMs + 1000)
+  await source.brokers[id]!.start()
+  await waitFor('the in-sync replicas of the source', 120_000, async () => {
+    const { topics } = await admin.fetchTopicMetadata()
+    const partitions = topics.flatMap((topic) => topic.partitions)
+    return partitions.every(({ isr, replicas }) => isr.length === replicas.length)
+      ? true
+      : undefined
+  })
+}
+
+async function compareDumps({ from, to }: Migration): Promise<void> {
+  for (const topic of [...Object.keys(PARTITIONS), 'gaps']) {
+    for (const isolation of ISOLATION_LEVELS) {
+      const expected = await dump(from, topic, isolation)
+      assert.ok(expected.length > 0)
+      assert.deepEqual(await dump(to, topic, isolation), expected, `${topic}, ${isolation}`)
+      console.log(`        ${topic}, ${isolation}: ${expected.length} identical records`)
+    }
+  }
+  // Each cluster compacts at its own pace.
+  const latestByKey = async (bootstrap: string) =>
+    new Map((await dump(bootstrap, 'compacted')).map((record) => [record[3], record]))
+  assert.deepEqual(await latestByKey(to), await latestByKey(from))
+}
+
+/** The group reads here exactly what it has not read in the source. */
+async function checkGroupResumes(migration: Migration, inSource: Program): Promise<void> {
+  const readBy = ({ output }: Program): string[] => output.match(/^read \d+ \d+$/gm) ?? []
+  const before = new Set(readBy(inSource))
+  const all = (await dump(migration.to, 'codecs')).map(
+    ([partition, offset]) => `read ${partition} ${offset}`,
+  )
+  const unread = all.filter((line) => !before.has(line))
+  assert.ok(before.size > 0 && unread.length > 0)
+  const here = await migration.application('group', migration.to)
+  await here.until('the unread records', () => readBy(here).length >= unread.length)
+  await finish(here)
+  assert.deepEqual(readBy(here).sort(), unread.sort())
+}

@@ -1,0 +1,148 @@
+// A real Kafka, three Chronik nodes and the link between them, and how programs that are not ours see both clusters.
+
+import assert from 'node:assert/strict'
+import { mkdtempSync } from 'node:fs'
+import path from 'node:path'
+import kafkajs from 'kafkajs'
+import { ClusterProcesses, PORTS } from '../../../src/chaos/processes/nodes.ts'
+import { type Finished, run, runOk } from '../../../src/chaos/processes/process.ts'
+import { Program } from '../program.ts'
+import type { Context } from '../suite.ts'
+import { type KafkaSource, type SourceVersion, startKafkaSource } from './kafka-source.ts'
+
+const CHRONIK = path.resolve(import.meta.dirname, '../../../bin/chronik')
+const COMMAND_TIMEOUT_MS = 300_000
+
+export const ISOLATION_LEVELS = ['read_committed', 'read_uncommitted'] as const
+
+export class Migration {
+  readonly context: Context
+  readonly source: KafkaSource
+  readonly nodes: ClusterProcesses
+  /** Of the source. */
+  readonly admin: kafkajs.Admin
+  readonly from: string
+  readonly to: string
+
+  constructor(context: Context, source: KafkaSource, nodes: ClusterProcesses) {
+    this.context = context
+    this.source = source
+    this.nodes = nodes
+    this.from = source.bootstrap
+    this.to = nodes.bootstrap()
+    const brokers = this.from.split(',')
+    const retry = { retries: 10, maxRetryTime: 5000 }
+    this.admin = new kafkajs.Kafka({ brokers, retry, logLevel: kafkajs.logLevel.NOTHING }).admin()
+  }
+
+  /** In the source, with a replica on every broker, and broker 0 as the leader of partition 0. */
+  async createTopic(
+    topic: string,
+    partitions: number,
+    configs: Record<string, string> = {},
+  ): Promise<void> {
+    const { brokers } = this.source
+    const replicaAssignment = Array.from({ length: partitions }, (_, partition) => ({
+      partition,
+      replicas: [...brokers.keys()].map((i) => (partition + i) % brokers.length),
+    }))
+    const configEntries = Object.entries(configs).map(([name, value]) => ({ name, value }))
+    const topics = [{ topic, replicaAssignment, configEntries }]
+    assert.ok(await this.admin.createTopics({ topics, waitForLeaders: false, timeout: 60_000 }))
+  }
+
+  #linkArguments(words: readonly string[]): string[] {
+    const needsSource = words[0] !== 'status' && words[0] !== 'failover'
+    return ['link', ...words, '--bootstrap', this.to, ...(needsSource ? ['--from', this.from] : [])]
+  }
+
+  /** `chronik link …` in the background. */
+  spawnLink(...words: string[]): Program {
+    return new Program(this.context, CHRONIK, this.#linkArguments(words))
+  }
+
+  /** `chronik link …`, which must succeed. */
+  link(...words: string[]): Promise<Finished> {
+    return runOk(CHRONIK, this.#linkArguments(words), { timeoutMs: COMMAND_TIMEOUT_MS })
+  }
+
+  /** `chronik link …`, which must fail. Returns what it printed. */
+  async refusal(...words: string[]): Promise<string> {
+    const done = await run(CHRONIK, this.#linkArguments(words), { timeoutMs: COMMAND_TIMEOUT_MS })
+    const output = done.stdout.toString() + done.stderr
+    assert.equal(done.code, 1, output)
+    return output
+  }
+
+  /** A role of applications.py; resolves when it is connected. */
+  async application(role: string, bootstrap: string): Promise<Program> {
+    const script = path.join(import.meta.dirname, 'applications.py')
+    const program = new Program(this.context, '/usr/bin/python3', [script, role, bootstrap])
+    await program.until(`the application ${role}`, () => program.output.includes('ready\n'))
+    return program
+  }
+
+  /** Until the destination has the topic with the same records. */
+  async untilCopied(link: Program, topic: string): Promise<void> {
+    await link.until(`the copy of ${topic}`, async () => {
+      const { stdout } = await runOk('kcat', ['-L', '-m', '30', '-b', this.to])
+      if (!stdout.includes(`"${topic}"`)) return false
+      return (await dump(this.to, topic)).join() === (await dump(this.from, topic)).join()
+    })
+  }
+}
+
+export async function withMigration(
+  context: Context,
+  kafka: { readonly version: SourceVersion; readonly brokers: number },
+  test: (migration: Migration) => Promise<void>,
+): Promise<void> {
+  const directory = mkdtempSync(path.join(context.directory, 'migration-'))
+  const settings = ['log.cleaner.backoff.ms=500', 'auto.create.topics.enable=false']
+  const source = await startKafkaSource({ ...kafka, directory, settings })
+  const nodes = new ClusterProcesses({
+    directory,
+    nodes: 3,
+    portBase: await context.freePorts(PORTS),
+  })
+  const migration = new Migration(context, source, nodes)
+  try {
+    await Promise.all([nodes.open(), migration.admin.connect()])
+    await test(migration)
+  } finally {
+    await context.endSuite()
+    await Promise.all([migration.admin.disconnect(), nodes.close(), source.close()])
+  }
+}
+
+/** Partition, offset, timestamp, key, headers and value. */
+export type DumpedRecord = readonly [string, string, string, string, string, string]
+
+/** Every record as kcat reads it, by partition and offset. */
+export async function dump(
+  bootstrap: string,
+  topic: string,
+  isolation: (typeof ISOLATION_LEVELS)[number] = 'read_committed',
+): Promise<DumpedRecord[]> {
+  const settings = [`isolation.level=${isolation}`, 'check.crcs=true', 'fetch.wait.max.ms=50']
+  const args = ['-CeqZ', '-m', '30', '-b', bootstrap, '-t', topic, '-f', '%p|%o|%T|%k|%h|%s\n']
+  const { stdout } = await runOk('kcat', [...args, ...settings.flatMap((one) => ['-X', one])])
+  const lines = stdout.toString().split('\n').slice(0, -1)
+  const records = lines.map((line) => line.split('|') as [...DumpedRecord])
+  return records.sort((a, b) => Number(a[0]) - Number(b[0]))
+}
+
+/** Each line is `key:value`, or a value. */
+export async function produce(
+  bootstrap: string,
+  topic: string,
+  lines: readonly string[],
+): Promise<void> {
+  const args = ['-P', '-K:', '-b', bootstrap, '-t', topic, '-X', 'enable.idempotence=true']
+  await runOk('kcat', args, { input: `${lines.join('\n')}\n`, timeoutMs: COMMAND_TIMEOUT_MS })
+}
+
+/** Ends an application, which must not have failed. */
+export async function finish(application: Program): Promise<void> {
+  assert.equal(await application.endInput(), 0, application.output.slice(-2000))
+}

@@ -1,0 +1,53 @@
+// A Kafka Streams application with exactly-once state is killed in the source, and continues here from its changelog.
+
+import assert from 'node:assert/strict'
+import path from 'node:path'
+import { javaProgram } from '../ecosystem/java.ts'
+import { dump, type Migration, produce } from './migration.ts'
+
+const LINES_PER_ROUND = 200
+
+export async function moveStreamsApplication(migration: Migration): Promise<void> {
+  const { context, from, to } = migration
+  for (const topic of ['lines', 'counts']) await migration.createTopic(topic, 3)
+  const start = await javaProgram(context, 'streams', 'StreamsWordCount')
+  const startAt = (bootstrap: string, state: string) =>
+    start(bootstrap, 'lines', 'counts', path.join(context.directory, context.topic(state)))
+  const counts = new Map<string, number>()
+  // The application writes every count that a word goes through.
+  const expected: string[] = []
+  const counted = (word: string): string => {
+    counts.set(word, (counts.get(word) ?? 0) + 1)
+    expected.push(`${word} ${counts.get(word)}`)
+    return word
+  }
+  const write = (bootstrap: string): Promise<void> => {
+    const line = (i: number) => [7, 11, 13].map((words) => counted(`w${i % words}`)).join(' ')
+    return produce(
+      bootstrap,
+      'lines',
+      Array.from({ length: LINES_PER_ROUND }, (_, i) => `${i}:${line(i)}`),
+    )
+  }
+
+  const link = migration.spawnLink('start')
+  const inSource = startAt(from, 'source-state')
+  await inSource.until('counts in the source', async () => {
+    await write(from)
+    return (await dump(from, 'counts')).length >= 30 * LINES_PER_ROUND
+  })
+  await write(from)
+  await inSource.stop()
+  await write(from)
+  // The promotion waits until the source has timed out the application's transaction and session.
+  await migration.link('promote', '--yes', '--wait', '120')
+  assert.ok(!link.hasEnded, link.output)
+  const moved = (await dump(to, 'counts')).length
+
+  await write(to)
+  const here = startAt(to, 'empty-state')
+  await here.until('all counts', async () => (await dump(to, 'counts')).length >= expected.length)
+  const written = (await dump(to, 'counts')).map((record) => record[5])
+  assert.deepEqual(written.sort(), expected.sort())
+  console.log(`        ${expected.length} exact counts, ${moved} of them from the source`)
+}

@@ -1,0 +1,33 @@
+// Migrations from real Kafkas with `chronik link`, checked by kcat, librdkafka and Kafka Streams.
+
+import { stopOnDivergence } from '../link/divergence.ts'
+import { SOURCE_VERSIONS } from '../link/kafka-source.ts'
+import { migrateUnderKills } from '../link/kills.ts'
+import { withMigration } from '../link/migration.ts'
+import { moveStreamsApplication } from '../link/streams.ts'
+import type { Suite } from '../suite.ts'
+
+const TIMEOUT_MS = 1_500_000
+
+const CASES = [
+  { name: '50 kills leave identical dumps', brokers: 2, test: migrateUnderKills },
+  {
+    name: 'an unclean election and a recreated topic stop the copy',
+    brokers: 2,
+    test: stopOnDivergence,
+  },
+  { name: 'Kafka Streams keeps its exactly-once counts', brokers: 1, test: moveStreamsApplication },
+]
+
+export const migrationSuite: Suite = {
+  name: 'migration',
+  needs: ['java', 'kcat', 'confluent'],
+  tests: (context) =>
+    SOURCE_VERSIONS.flatMap((version) =>
+      CASES.map(({ name, brokers, test }) => ({
+        name: `Kafka ${version}: ${name}`,
+        timeoutMs: TIMEOUT_MS,
+        run: () => withMigration(context, { version, brokers }, test),
+      })),
+    ),
+}
