@@ -10,10 +10,10 @@ import { QuietLog } from '../env/quiet-log.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import type { Sealer } from '../security/sealed.ts'
 import type { BackupCounts } from './backup-counts.ts'
+import { BackupFollower } from './backup-follower.ts'
 import { clusterOfBackup } from './bases.ts'
 import { ChainWriter } from './chain-writer.ts'
 import { ChunkDraft } from './chunk-draft.ts'
-import { ClusterFollower } from './cluster-follower.ts'
 import {
   type CopiedState,
   encodeOffsets,
@@ -61,7 +61,7 @@ export interface BaseOptions {
 export class BaseRun {
   readonly #options: BaseOptions
   readonly #writer: ChainWriter
-  readonly #follower: ClusterFollower
+  readonly #follower: BackupFollower
   readonly #defaults: DefaultsWatch
   readonly #persisting: Persisting
   readonly #parts: StateParts
@@ -94,7 +94,7 @@ export class BaseRun {
     this.#persisting = new Persisting(env, () => counts.storeFailures.add())
     this.#metadataOffset = first.offset
     this.#failure.promise.catch(() => undefined)
-    this.#follower = new ClusterFollower({
+    this.#follower = new BackupFollower({
       cluster,
       log: env.log,
       fetchTimeoutMs: options.fetchTimeoutMs ?? Infinity,

@@ -1,13 +1,11 @@
 // Reads all partitions of a cluster, each from where it is led, wherever that moves.
 
 import type { Cluster, ClusterInfo, NodeInfo, TopicInfo } from '../client/cluster.ts'
-import type { Timer } from '../env/env.ts'
+import type { Logger, Timer } from '../env/env.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { placeKey } from '../client/fetch-session.ts'
-import { FollowedPartition } from './followed-partition.ts'
-import { mayNotRead, NodeReader, type ReaderHost } from './node-reader.ts'
-import type { Positions } from './positions.ts'
+import { type Followed, NodeReader, type ReaderHost } from './node-reader.ts'
 
 /** Until it is looked again who leads what nobody was known to lead. */
 const LOOK_MS = 200
@@ -17,23 +15,16 @@ const LOG_INTERVAL_MS = 60_000
 /** Of topics asked for by name; more are asked for with all others. */
 const NAMES_MAX = 500
 
-export interface FollowedTopic {
-  readonly name: string
-  readonly id: string
-  readonly partitions: number
+type FollowerOptions<P extends Followed> = Omit<ReaderHost<P>, 'quietLog' | 'lost'> & {
+  readonly log: Logger
 }
 
-export type FollowerOptions = Pick<
-  ReaderHost,
-  'cluster' | 'fetchTimeoutMs' | 'log' | 'room' | 'take' | 'failed'
->
-
-export class ClusterFollower {
+export class ClusterFollower<P extends Followed> {
   readonly #cluster: Cluster
-  readonly #host: ReaderHost
-  readonly #partitions = new Map<string, FollowedPartition>()
-  readonly #readers = new Map<number, NodeReader>()
-  #leaderless = new Set<FollowedPartition>()
+  readonly #host: ReaderHost<P>
+  readonly #partitions = new Map<string, P>()
+  readonly #readers = new Map<number, NodeReader<P>>()
+  #leaderless = new Set<P>()
   readonly #quietLog: QuietLog
   /** Since when there has always been a partition without a leader. */
   #waitSinceMs: number | undefined
@@ -41,7 +32,7 @@ export class ClusterFollower {
   #isLooking = false
   #isClosed = false
 
-  constructor(options: FollowerOptions) {
+  constructor(options: FollowerOptions<P>) {
     this.#cluster = options.cluster
     const { clock } = options.cluster.env
     this.#quietLog = new QuietLog({ clock, log: options.log, intervalMs: LOG_INTERVAL_MS })
@@ -52,42 +43,22 @@ export class ClusterFollower {
     }
   }
 
-  /**
-   * From here on these. Those that are new begin where `positions` says, or else with the first record that they have; they were not
-   * there, or nobody followed them, at `sinceMs` (monotonic).
-   */
-  follow(topics: Iterable<FollowedTopic>, positions: Positions, sinceMs: number): void {
-    const wanted = new Set<string>()
-    const added: FollowedPartition[] = []
-    for (const { name: topic, id: topicId, partitions } of topics) {
-      for (let partition = 0; partition < partitions; partition++) {
-        const of = { topic, topicId, partition }
-        const key = placeKey(of)
-        wanted.add(key)
-        if (this.#partitions.has(key)) continue
-        const followed = new FollowedPartition(of, positions.of(topicId, partition), sinceMs)
-        this.#partitions.set(key, followed)
-        added.push(followed)
-      }
-    }
-    for (const [key, partition] of this.#partitions) {
-      if (wanted.has(key)) continue
-      this.#partitions.delete(key)
-      this.#leaderless.delete(partition)
-      for (const reader of this.#readers.values()) reader.drop(partition)
-    }
-    this.#lost(added, 0)
+  /** By `placeKey`. */
+  get partitions(): ReadonlyMap<string, P> {
+    return this.#partitions
   }
 
-  /** Everything that was acknowledged before then was taken (monotonic); infinite where there are no partitions. */
-  get upToMs(): number {
-    let upToMs = Infinity
-    for (const partition of this.#partitions.values()) upToMs = Math.min(upToMs, partition.upToMs)
-    return upToMs
+  add(partition: P): void {
+    this.#partitions.set(placeKey(partition), partition)
+    this.#lost([partition], 0)
   }
 
-  get size(): number {
-    return this.#partitions.size
+  remove(partition: P): void {
+    const key = placeKey(partition)
+    if (this.#partitions.get(key) !== partition) return
+    this.#partitions.delete(key)
+    this.#leaderless.delete(partition)
+    for (const reader of this.#readers.values()) reader.drop(partition)
   }
 
   close(): void {
@@ -96,7 +67,7 @@ export class ClusterFollower {
     for (const reader of this.#readers.values()) reader.close()
   }
 
-  #lost(partitions: readonly FollowedPartition[], lookInMs: number): void {
+  #lost(partitions: readonly P[], lookInMs: number): void {
     for (const partition of partitions) {
       if (this.#partitions.get(placeKey(partition)) === partition) this.#leaderless.add(partition)
     }
@@ -125,17 +96,16 @@ export class ClusterFollower {
     const hidden = topics.find(
       ({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED,
     )
-    if (hidden !== undefined) this.#host.failed(mayNotRead(hidden.name))
+    if (hidden !== undefined) this.#host.unauthorized(hidden.name)
   }
 
-  /** They hold the backup back: it can't be said to have everything. */
   #sayWhoWaits(): void {
     const [first] = this.#leaderless
     const nowMs = this.#cluster.env.clock.monotonicMs()
     if (first === undefined) this.#waitSinceMs = undefined
     else if (nowMs - (this.#waitSinceMs ??= nowMs) >= WAIT_MS) {
       const partitions = this.#leaderless.size
-      this.#quietLog.warn('the backup is waiting for partitions that have no leader', {
+      this.#quietLog.warn(`the ${this.#host.job} is waiting for partitions that have no leader`, {
         partitions,
         first: first.name,
       })
@@ -154,7 +124,7 @@ export class ClusterFollower {
   }
 
   /** Of a node that has another address since it started anew, a new one. */
-  #readerOf(node: NodeInfo): NodeReader {
+  #readerOf(node: NodeInfo): NodeReader<P> {
     const known = this.#readers.get(node.id)
     if (known?.isAt(node) === true) return known
     known?.close()

@@ -12,45 +12,51 @@ import { sleepBy } from '../client/client-env.ts'
 import type { Cluster, NodeInfo, RequestLane } from '../client/cluster.ts'
 import { watchLeaders } from '../client/leader-watch.ts'
 import { askOffsets, EARLIEST, LATEST } from '../client/partition-offsets.ts'
-import type { Logger } from '../env/env.ts'
 import type { QuietLog } from '../env/quiet-log.ts'
 import { ErrorCode, errorName, isRetriable } from '../protocol/error-codes.ts'
 import { BadBatchError } from '../records/read.ts'
-import type { TakenPiece } from './chunk-draft.ts'
-import type { FollowedPartition } from './followed-partition.ts'
 
-/**
- * A node with thousands of partitions looks at all of them for each request, so it is asked about once a second, and more often only
- * where there is much to read.
- */
-const LIMITS = {
-  fetchWaitMs: 1_000,
-  fetchBytesMin: 1024 * 1024,
-  fetchBytesMax: 8 * 1024 * 1024,
-  partitionBytesMax: 2 * 1024 * 1024,
-}
 const RETRY_MS = 200
 /** An election takes less. */
 const FAILING_MS = 10_000
 const STORAGE_HINT = '; if it is tiered, run "chronik tier check"'
 
-export interface ReaderHost {
+/** A partition with its read position. Times are on the monotonic clock. */
+export interface Followed {
+  readonly topic: string
+  readonly topicId: string
+  readonly partition: number
+  readonly name: string
+  place(leaderEpoch: number): FetchPlace
+  /** A fetch that was sent at this time returned nothing new for the partition. */
+  caughtUp(askedMs: number): void
+  /** A fetch failed. Returns for how long all fetches have. */
+  failed(nowMs: number): number
+}
+
+export interface ReaderHost<P extends Followed> {
+  /** For messages. */
+  readonly job: 'backup' | 'link'
+  readonly limits: Parameters<FetchSession['fetch']>[1]
   readonly cluster: Cluster
-  readonly log: Logger
   readonly quietLog: QuietLog
   /** `failed` is called when every fetch of a partition has failed for this long. */
   readonly fetchTimeoutMs: number
   /** Resolves when more may be taken. */
   room(): Promise<void>
-  take(piece: TakenPiece): void
+  /** A response without an error code. `askedMs` is -Infinity while the leader's high watermark may be stale. Throws BadBatchError. */
+  take(partition: P, fetched: FetchedPlace, askedMs: number): void
+  /** The leader's log, which starts at `logStart`, lacks the read position. False: ask again after a metadata refresh. */
+  outOfRange(partition: P, leader: { readonly logStart: number; readonly epoch: number }): boolean
+  unauthorized(topic: string): void
   /** The node does not lead them, or nobody knows. */
-  lost(partitions: readonly FollowedPartition[]): void
+  lost(partitions: readonly P[]): void
   /** What no other try changes. */
   failed(error: unknown): void
 }
 
-interface Led {
-  readonly partition: FollowedPartition
+interface Led<P> {
+  readonly partition: P
   readonly epoch: number
   /**
    * A new leader may not know yet how much was acknowledged under the one before. Until it says that it does, what it has is not taken
@@ -59,10 +65,10 @@ interface Led {
   isSure: boolean
 }
 
-export class NodeReader {
-  readonly #host: ReaderHost
+export class NodeReader<P extends Followed> {
+  readonly #host: ReaderHost<P>
   readonly #node: NodeInfo
-  readonly #led = new Map<string, Led>()
+  readonly #led = new Map<string, Led<P>>()
   readonly #places = new Map<string, FetchPlace>()
   #lane: RequestLane
   #session: FetchSession
@@ -71,14 +77,14 @@ export class NodeReader {
   #isRunning = false
   #isClosed = false
 
-  constructor(host: ReaderHost, node: NodeInfo) {
+  constructor(host: ReaderHost<P>, node: NodeInfo) {
     this.#host = host
     this.#node = node
     this.#lane = host.cluster.openLane()
     this.#session = new FetchSession(host.cluster, { node, lane: this.#lane })
   }
 
-  leads(partition: FollowedPartition, epoch: number): void {
+  leads(partition: P, epoch: number): void {
     const key = placeKey(partition)
     if (this.#led.get(key)?.epoch === epoch) return
     this.#led.set(key, { partition, epoch, isSure: false })
@@ -90,8 +96,9 @@ export class NodeReader {
     return this.#node.host === host && this.#node.port === port
   }
 
-  drop(partition: FollowedPartition): void {
+  drop(partition: P): void {
     const key = placeKey(partition)
+    if (this.#led.get(key)?.partition !== partition) return
     this.#led.delete(key)
     this.#places.delete(key)
   }
@@ -129,7 +136,7 @@ export class NodeReader {
     this.#lose([...this.#led.values()])
   }
 
-  #lose(led: readonly Led[]): void {
+  #lose(led: readonly Led<P>[]): void {
     for (const { partition } of led) this.drop(partition)
     if (led.length > 0) this.#host.lost(led.map(({ partition }) => partition))
   }
@@ -141,7 +148,7 @@ export class NodeReader {
     const unwatch = watchLeaders(this.#host.cluster, this.#node, {
       waiting: () => [...this.#led.values()].map(({ partition }) => partition),
       moved: () => reject(new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'fetch')),
-      answerMs: LIMITS.fetchWaitMs,
+      answerMs: this.#host.limits.fetchWaitMs,
     })
     const unlessMoved: Answered = (answer) => {
       // It may come when nobody waits for it any more.
@@ -160,10 +167,10 @@ export class NodeReader {
 
   /** Those without an answer are left out: a fetch tells why. */
   async #ask(
-    wanted: readonly Led[],
+    wanted: readonly Led<P>[],
     timestamp: number,
     answered: Answered,
-  ): Promise<Map<Led, number>> {
+  ): Promise<Map<Led<P>, number>> {
     if (wanted.length === 0) return new Map()
     const byName = new Map(wanted.map((led) => [led.partition.name, led]))
     const asked = wanted.map(({ partition: { topic, partition } }) => ({
@@ -171,7 +178,7 @@ export class NodeReader {
       partition,
       timestamp,
     }))
-    const found = new Map<Led, number>()
+    const found = new Map<Led<P>, number>()
     for (const answer of await answered(askOffsets(this.#host.cluster, this.#node, asked))) {
       const led = byName.get(`${answer.topic}-${answer.partition}`)
       if (led !== undefined && answer.errorCode === 0) found.set(led, answer.offset)
@@ -180,20 +187,22 @@ export class NodeReader {
   }
 
   /** Returns those whose next offset the log does not have. */
-  async #fetch(answered: Answered): Promise<readonly Led[]> {
+  async #fetch(answered: Answered): Promise<readonly Led<P>[]> {
     const askedMs = this.#host.cluster.env.clock.monotonicMs()
-    const limits = this.#isAtLogStart ? { ...LIMITS, fetchBytesMin: 1 } : LIMITS
+    const limits = this.#isAtLogStart
+      ? { ...this.#host.limits, fetchBytesMin: 1 }
+      : this.#host.limits
     const answer = await answered(this.#session.fetch(this.#places, limits))
-    const told = new Set<Led>()
-    const outOfRange: Led[] = []
-    const lost: Led[] = []
+    const told = new Set<Led<P>>()
+    const outOfRange: Led<P>[] = []
+    const lost: Led<P>[] = []
     for (const fetched of answer.partitions) {
       const led = this.#led.get(placeKey(fetched.place))
       if (led === undefined || !isSamePlace(fetched.place, led.partition.place(led.epoch))) continue
       told.add(led)
       if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) outOfRange.push(led)
       else if (fetched.errorCode !== 0) this.#refused(led, fetched.errorCode, lost)
-      else this.#take(led, fetched, askedMs)
+      else if (!this.#take(led, fetched, askedMs)) lost.push(led)
     }
     if (!answer.isThrottled) {
       for (const led of this.#led.values()) {
@@ -204,39 +213,44 @@ export class NodeReader {
     return outOfRange
   }
 
-  #take(led: Led, fetched: FetchedPlace, askedMs: number): void {
-    const { partition, epoch } = led
+  /** False: a batch was corrupt. */
+  #take(led: Led<P>, fetched: FetchedPlace, askedMs: number): boolean {
+    const { partition, isSure } = led
     try {
-      if (fetched.isOther) this.#isAnother(partition, Math.max(0, fetched.logStart))
-      else {
-        const piece = partition.take(fetched, led.isSure ? askedMs : -Infinity)
-        if (piece !== undefined) this.#host.take(piece)
-      }
+      this.#host.take(partition, fetched, isSure ? askedMs : -Infinity)
     } catch (error) {
       if (!(error instanceof BadBatchError)) throw error
-      this.#host.log.warn('fetched a corrupt batch; retrying', {
+      this.#host.quietLog.warn('fetched a corrupt batch; retrying', {
         partition: partition.name,
         reason: error.message,
       })
+      return false
     }
-    this.#places.set(placeKey(partition), partition.place(epoch))
+    this.#updatePlace(led)
+    return true
   }
 
-  #refused(led: Led, code: number, lost: Led[]): void {
+  /** The host may have dropped the partition. */
+  #updatePlace(led: Led<P>): void {
+    const key = placeKey(led.partition)
+    if (this.#led.get(key) === led) this.#places.set(key, led.partition.place(led.epoch))
+  }
+
+  #refused(led: Led<P>, code: number, lost: Led<P>[]): void {
     const { partition, epoch } = led
     const failingMs = partition.failed(this.#host.cluster.env.clock.monotonicMs())
     const mayPass = isRetriable(code) || code === ErrorCode.FENCED_LEADER_EPOCH
     const hint = code === ErrorCode.KAFKA_STORAGE_ERROR ? STORAGE_HINT : ''
     if (code === ErrorCode.TOPIC_AUTHORIZATION_FAILED) {
-      this.#host.failed(mayNotRead(partition.topic))
+      this.#host.unauthorized(partition.topic)
     } else if (failingMs >= this.#host.fetchTimeoutMs) {
       const place = `offset ${partition.place(epoch).offset} of ${partition.name}`
       const why = `for ${Math.round(failingMs / 1000)} s (${errorName(code)})${hint}`
-      const message = `the backup is incomplete: ${place} could not be fetched ${why}`
+      const message = `the ${this.#host.job} is incomplete: ${place} could not be fetched ${why}`
       this.#host.failed(new ClientError('refused', message))
     } else if (!mayPass || failingMs >= FAILING_MS) {
       this.#host.quietLog.warn(
-        `the backup is waiting for a partition that can't be fetched${hint}`,
+        `the ${this.#host.job} is waiting for a partition that can't be fetched${hint}`,
         {
           partition: partition.name,
           offset: partition.place(epoch).offset,
@@ -247,31 +261,16 @@ export class NodeReader {
     lost.push(led)
   }
 
-  #beginAgain(logStarts: ReadonlyMap<Led, number>): void {
+  #beginAgain(logStarts: ReadonlyMap<Led<P>, number>): void {
     this.#isAtLogStart = logStarts.size > 0
-    for (const [{ partition, epoch }, logStart] of logStarts) {
-      if (!partition.goOnAt(logStart)) this.#isAnother(partition, logStart)
-      this.#places.set(placeKey(partition), partition.place(epoch))
+    for (const [led, logStart] of logStarts) {
+      const { partition, epoch } = led
+      if (this.#led.get(placeKey(partition)) !== led) continue
+      if (this.#host.outOfRange(partition, { logStart, epoch })) this.#updatePlace(led)
+      else this.#lose([led])
     }
-  }
-
-  #isAnother(partition: FollowedPartition, logStart: number): void {
-    partition.beginAnew(logStart)
-    this.#host.log.warn(
-      'the cluster lost records that are in the backup; copying the partition again. To recover the ' +
-        'lost records, run "chronik restore --at" with a time before the loss',
-      {
-        partition: partition.name,
-      },
-    )
   }
 }
 
 /** Fails where the node leads nothing any more. */
 type Answered = <T>(answer: Promise<T>) => Promise<T>
-
-export const mayNotRead = (topic: string): ClientError =>
-  new ClientError(
-    'refused',
-    `the backup is not authorized to read topic ${topic}: give its user the Read ACL on all topics`,
-  )

@@ -14,7 +14,8 @@ import {
 } from '../records/batch-header.ts'
 import { fillerBatch } from '../records/filler.ts'
 import { setProducer } from '../records/rewrite.ts'
-import { DamagedPiece, FilledPartition } from './filled-partition.ts'
+import { DamagedPiece } from './batch-cut.ts'
+import { FilledPartition } from './filled-partition.ts'
 
 interface Given {
   readonly from: number

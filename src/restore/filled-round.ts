@@ -12,7 +12,7 @@ import { FilledPartition } from './filled-partition.ts'
 import { type AbortedAtRestore, type FilledTopic, finishTopic } from './finish-topic.ts'
 import type { GroupPositions } from './group-positions.ts'
 import { PieceReader, type PieceReaderOptions } from './piece-reader.ts'
-import { RecordSender } from './record-sender.ts'
+import { RestoreSender } from './restore-sender.ts'
 import { levelProblems, LevelTooLow, transactionsIn } from './required-level.ts'
 
 const FINISHED_AT_ONCE = 8
@@ -38,7 +38,7 @@ export class FilledRound {
   readonly #topics = new Map<string, TopicOfRound>()
   readonly #full = new Set<FilledPartition>()
   readonly #reader: PieceReader
-  readonly #sender: RecordSender
+  readonly #sender: RestoreSender
   readonly #finishing = new Limiter(FINISHED_AT_ONCE)
   readonly #over = Promise.withResolvers<void>()
   #unfinished = 0
@@ -46,7 +46,7 @@ export class FilledRound {
   constructor(options: RoundOptions) {
     this.#options = options
     this.#reader = new PieceReader(options)
-    this.#sender = new RecordSender({
+    this.#sender = new RestoreSender({
       cluster: options.cluster,
       release: (bytes) => {
         options.onBytes(bytes)

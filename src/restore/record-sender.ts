@@ -1,40 +1,47 @@
-// Sends restored batches to the leaders of their partitions: a few requests to each node at a time, each for many partitions. Where a
-// leader changes, or an answer is lost, the next one says how far the log goes.
+// Sends copied batches to the leaders of their partitions, for a restore or a link. Each node gets a few requests at a time, each for many
+// partitions, and a partition has one write in flight.
 
 import { sleepBy } from '../client/client-env.ts'
 import { isTransient, KafkaError, RequestError } from '../client/client-error.ts'
 import type { Cluster, NodeInfo, RequestLane } from '../client/cluster.ts'
-import { byTopic } from '../client/partition-offsets.ts'
+import type { BrokerConnection } from '../client/connection.ts'
+import { watchLeaders } from '../client/leader-watch.ts'
+import type { TopicPartition } from '../client/partition-offsets.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { ResponseOf } from '../protocol/message.ts'
-import { produce } from '../protocol/messages/produce.ts'
-import type { CutBatches, FilledPartition } from './filled-partition.ts'
+import type { CutBatches } from './batch-cut.ts'
 
 const REQUESTS_AT_ONCE = 3
 const REQUEST_BYTES = 8 * 1024 * 1024
-const PARTITION_BYTES = 1024 * 1024
 const RETRY_MS = 200
-/** Since it, requests have tags; later versions than the last name topics by id only. */
-const VERSION_MAX = 12
+/** After this long without a response, the sender checks whether the leaders have moved. */
+const RESPONSE_MS = 1_000
 
-export interface SenderHost {
+export interface Sendable extends TopicPartition {
+  /** It has something to send. */
+  readonly isReady: boolean
+  /** The batches that follow the log's end. Throws DamagedPiece. */
+  cut(bytesMax: number): CutBatches
+}
+
+export type Sent<P> = readonly (readonly [P, CutBatches])[]
+
+export interface SenderHost<P, Result> {
   readonly cluster: Cluster
-  /** So many bytes that were read are in the log. */
-  release(bytes: number): void
-  /** The log has all of it. */
-  full(partition: FilledPartition): void
-  /** A write was refused for a reason that may pass, and is retried. */
-  delayed(error: KafkaError): void
-  /** What no other try changes. */
+  /** The approximate size of one write. */
+  readonly partitionBytes: number
+  /** The results in the order of `sent`. */
+  request(connection: BrokerConnection, sent: Sent<P>): Promise<readonly (Result | undefined)[]>
+  /** `result` is undefined if the request failed. False: retry after a pause and a metadata refresh. */
+  settle(partition: P, cut: CutBatches, result: Result | undefined): boolean
+  /** A node does not know the partition's topic, perhaps not yet. */
+  missing?(partition: P): void
+  /** An error that no retry can fix. */
   failed(error: unknown): void
 }
 
-type Answer = ResponseOf<typeof produce>['responses'][number]['partitionResponses'][number]
-type Sent = readonly (readonly [FilledPartition, CutBatches])[]
-
-class NextRequest {
+class NextRequest<P extends Sendable> {
   readonly node: NodeInfo
-  readonly sent: (readonly [FilledPartition, CutBatches])[] = []
+  readonly sent: (readonly [P, CutBatches])[] = []
   #bytes = 0
   #isFull = false
 
@@ -43,9 +50,9 @@ class NextRequest {
   }
 
   /** Where there is room for it. Throws DamagedPiece. */
-  add(partition: FilledPartition): void {
+  add(partition: P, bytesMax: number): void {
     if (this.#isFull) return
-    const cut = partition.cut(PARTITION_BYTES)
+    const cut = partition.cut(bytesMax)
     const bytes = cut.parts.reduce((sum, { length }) => sum + length, 0)
     // A single batch may be as large as any request.
     this.#isFull = this.#bytes > 0 && this.#bytes + bytes > REQUEST_BYTES
@@ -59,27 +66,23 @@ interface NodeLanes {
   readonly free: RequestLane[]
 }
 
-export class RecordSender {
-  readonly #host: SenderHost
+export class RecordSender<P extends Sendable, Result> {
+  readonly #host: SenderHost<P, Result>
   /** Those with something to send that is not under way. */
-  readonly #ready = new Set<FilledPartition>()
-  readonly #underWay = new Set<FilledPartition>()
+  readonly #ready = new Set<P>()
+  readonly #underWay = new Set<P>()
   readonly #lanes = new Map<number, NodeLanes>()
-  /** On the monotonic clock: since when a partition could not be written. */
-  readonly #failingSince = new Map<FilledPartition, number>()
   #isLooking = false
   #isPumping = false
   #isClosed = false
 
-  constructor(host: SenderHost) {
+  constructor(host: SenderHost<P, Result>) {
     this.#host = host
   }
 
   /** It got something to send. */
-  wake(partition: FilledPartition): void {
-    this.#host.release(partition.reached(partition.next))
-    if (partition.isFull) this.#host.full(partition)
-    else if (partition.isReady && !this.#underWay.has(partition)) {
+  wake(partition: P): void {
+    if (partition.isReady && !this.#underWay.has(partition)) {
       this.#ready.add(partition)
       this.#pumpSoon()
     }
@@ -105,9 +108,13 @@ export class RecordSender {
 
   #pump(): void {
     const { cluster } = this.#host
-    const requests = new Map<number, NextRequest>()
+    const requests = new Map<number, NextRequest<P>>()
     const leaderless = new Set<string>()
     for (const partition of this.#ready) {
+      if (!partition.isReady) {
+        this.#ready.delete(partition)
+        continue
+      }
       const leader = cluster.leaderOf(partition.topic, partition.partition)
       if (leader === undefined) {
         leaderless.add(partition.topic)
@@ -115,10 +122,10 @@ export class RecordSender {
       }
       const { node } = leader
       if (this.#lanesOf(node).free.length === 0) continue
-      const request = requests.get(node.id) ?? new NextRequest(node)
+      const request = requests.get(node.id) ?? new NextRequest<P>(node)
       requests.set(node.id, request)
       try {
-        request.add(partition)
+        request.add(partition, this.#host.partitionBytes)
       } catch (error) {
         this.#host.failed(error)
         return
@@ -128,7 +135,7 @@ export class RecordSender {
     if (leaderless.size > 0) this.#look([...leaderless])
   }
 
-  async #send(node: NodeInfo, sent: Sent): Promise<void> {
+  async #send(node: NodeInfo, sent: Sent<P>): Promise<void> {
     const { cluster } = this.#host
     const lanes = this.#lanesOf(node)
     const lane = lanes.free.pop()!
@@ -138,80 +145,48 @@ export class RecordSender {
     }
     // Others may have to send to it too.
     if (this.#ready.size > 0) this.#pumpSoon()
-    let answers = new Map<string, Answer>()
+    let results: readonly (Result | undefined)[] = []
     try {
-      answers = await this.#request(node, lane, sent)
+      results = await this.#request(node, lane, sent)
     } catch (error) {
       if (!this.#isClosed && !isTransient(error)) this.#host.failed(error)
       cluster.closeLane(lane)
     }
     if (this.#isClosed) return cluster.closeLane(lane)
     lanes.free.push(lane)
-    const failed = sent.filter(([partition, cut]) => {
-      const answer = answers.get(`${partition.topic} ${partition.partition}`)
-      return !this.#answered(partition, cut, answer)
+    const failed = sent.filter(([partition, cut], i) => {
+      const isSettled = this.#host.settle(partition, cut, results[i])
+      if (isSettled) this.#goOn(partition)
+      return !isSettled
     })
+    this.#pumpSoon()
     if (failed.length > 0) {
       await sleepBy(cluster.env.timers, RETRY_MS)
       await this.#refresh([...new Set(failed.map(([{ topic }]) => topic))])
     }
     for (const [partition] of failed) this.#goOn(partition)
-    this.#pumpSoon()
   }
 
-  async #request(node: NodeInfo, lane: RequestLane, sent: Sent): Promise<Map<string, Answer>> {
+  /** Fails as soon as other nodes lead, so that a frozen leader does not cost the whole request timeout. */
+  async #request(
+    node: NodeInfo,
+    lane: RequestLane,
+    sent: Sent<P>,
+  ): Promise<readonly (Result | undefined)[]> {
     const { cluster } = this.#host
-    const connection = await cluster.connectionTo(node, lane)
-    const places = sent.map(([{ topic, partition }, cut]) => ({ topic, partition, cut }))
-    const { responses } = await connection.request(
-      produce,
-      () => ({
-        acks: -1,
-        timeoutMs: cluster.requestTimeoutMs,
-        topicData: byTopic(places).map(([name, list]) => ({
-          name,
-          partitionData: list.map(({ partition, cut }) => ({
-            index: partition,
-            records: cut.parts,
-            restoreAt: cut.from,
-          })),
-        })),
-      }),
-      { versionMax: VERSION_MAX },
-    )
-    return new Map(
-      responses.flatMap(({ name, partitionResponses }) =>
-        partitionResponses.map((answer) => [`${name} ${answer.index}`, answer] as const),
-      ),
-    )
+    const { promise: moved, reject } = Promise.withResolvers<never>()
+    const unwatch = watchLeaders(cluster, node, {
+      waiting: () => sent.map(([partition]) => partition),
+      moved: () => reject(new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'write')),
+      answerMs: RESPONSE_MS,
+    })
+    const response = cluster
+      .connectionTo(node, lane)
+      .then((connection) => this.#host.request(connection, sent))
+    return Promise.race([response, moved]).finally(unwatch)
   }
 
-  /** False: it is to be sent again. */
-  #answered(partition: FilledPartition, cut: CutBatches, answer: Answer | undefined): boolean {
-    const code = answer?.errorCode ?? ErrorCode.REQUEST_TIMED_OUT
-    const isDone = code === ErrorCode.NONE
-    const isThere = code === ErrorCode.DUPLICATE_SEQUENCE_NUMBER
-    if (answer !== undefined && (isDone || isThere)) {
-      this.#failingSince.delete(partition)
-      const next = isDone ? cut.to : Math.max(answer.logEnd, partition.next)
-      this.#host.release(partition.reached(next))
-      this.#goOn(partition)
-      return true
-    }
-    const name = `${partition.topic}-${partition.partition}`
-    const { clock } = this.#host.cluster.env
-    const sinceMs = this.#failingSince.get(partition) ?? clock.monotonicMs()
-    this.#failingSince.set(partition, sinceMs)
-    const error = new KafkaError(code, `restore ${name}`, answer?.errorMessage)
-    const isLate = clock.monotonicMs() - sinceMs > this.#host.cluster.requestTimeoutMs
-    // A leader that does not know yet that it was replaced may have less.
-    const isOdd = code === ErrorCode.OFFSET_OUT_OF_RANGE || code === ErrorCode.CORRUPT_MESSAGE
-    if (isOdd ? isLate : !error.retriable) this.#host.failed(error)
-    else this.#host.delayed(error)
-    return false
-  }
-
-  #goOn(partition: FilledPartition): void {
+  #goOn(partition: P): void {
     this.#underWay.delete(partition)
     if (!this.#isClosed) this.wake(partition)
   }
@@ -227,7 +202,7 @@ export class RecordSender {
       })
   }
 
-  /** Where nobody answers, it is tried again. A topic that is gone fails the restore. */
+  /** If no node responds, the next pump tries again. */
   async #refresh(names: readonly string[]): Promise<void> {
     try {
       const { topics } = await this.#host.cluster.refresh(names)
@@ -240,19 +215,9 @@ export class RecordSender {
     }
   }
 
-  /** A node may not know yet that it was made. */
   #missing(topic: string): void {
-    const { clock } = this.#host.cluster.env
     for (const partition of [...this.#ready, ...this.#underWay]) {
-      if (partition.topic !== topic) continue
-      const sinceMs = this.#failingSince.get(partition) ?? clock.monotonicMs()
-      this.#failingSince.set(partition, sinceMs)
-      if (clock.monotonicMs() - sinceMs < this.#host.cluster.requestTimeoutMs) continue
-      const code = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-      this.#host.failed(
-        new KafkaError(code, `restore ${topic}`, 'the topic was deleted during the restore'),
-      )
-      return
+      if (partition.topic === topic) this.#host.missing?.(partition)
     }
   }
 

@@ -1,0 +1,125 @@
+// Writes restored batches with Produce requests. After a leader change or a lost response, the next response gives the log end offset.
+
+import { KafkaError } from '../client/client-error.ts'
+import type { Cluster } from '../client/cluster.ts'
+import type { BrokerConnection } from '../client/connection.ts'
+import { byTopic, keyOf } from '../client/partition-offsets.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import type { ResponseOf } from '../protocol/message.ts'
+import { produce } from '../protocol/messages/produce.ts'
+import type { CutBatches } from './batch-cut.ts'
+import type { FilledPartition } from './filled-partition.ts'
+import { RecordSender, type Sent } from './record-sender.ts'
+
+const PARTITION_BYTES = 1024 * 1024
+/** Later versions name topics by id only. */
+const VERSION_MAX = 12
+
+interface RestoreHost {
+  readonly cluster: Cluster
+  /** This many of the bytes that were read are in the log. */
+  release(bytes: number): void
+  /** The log is complete. */
+  full(partition: FilledPartition): void
+  /** A write failed with a retriable error. */
+  delayed(error: KafkaError): void
+  /** An error that no retry can fix. */
+  failed(error: unknown): void
+}
+
+type Result = ResponseOf<typeof produce>['responses'][number]['partitionResponses'][number]
+
+export class RestoreSender {
+  readonly #host: RestoreHost
+  readonly #sender: RecordSender<FilledPartition, Result>
+  /** On the monotonic clock. */
+  readonly #failingSinceMs = new Map<FilledPartition, number>()
+
+  constructor(host: RestoreHost) {
+    this.#host = host
+    this.#sender = new RecordSender<FilledPartition, Result>({
+      cluster: host.cluster,
+      partitionBytes: PARTITION_BYTES,
+      request: (connection, sent) => this.#request(connection, sent),
+      settle: (partition, cut, result) => this.#settle(partition, cut, result),
+      missing: (partition) => {
+        if (!this.#hasTimedOut(partition)) return
+        const code = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+        host.failed(
+          new KafkaError(
+            code,
+            `restore ${partition.topic}`,
+            'the topic was deleted during the restore',
+          ),
+        )
+      },
+      failed: (error) => host.failed(error),
+    })
+  }
+
+  /** The partition has more to send, or its log has reached `next`. */
+  wake(partition: FilledPartition, next = partition.next): void {
+    this.#host.release(partition.reached(next))
+    if (partition.isFull) this.#host.full(partition)
+    else this.#sender.wake(partition)
+  }
+
+  close(): void {
+    this.#sender.close()
+  }
+
+  async #request(
+    connection: BrokerConnection,
+    sent: Sent<FilledPartition>,
+  ): Promise<(Result | undefined)[]> {
+    const places = sent.map(([{ topic, partition }, cut]) => ({ topic, partition, cut }))
+    const topicData = byTopic(places).map(([name, list]) => ({
+      name,
+      partitionData: list.map(({ partition, cut }) => ({
+        index: partition,
+        records: cut.parts,
+        restoreAt: cut.from,
+      })),
+    }))
+    const request = { acks: -1, timeoutMs: this.#host.cluster.requestTimeoutMs, topicData }
+    const { responses } = await connection.request(produce, () => request, {
+      versionMax: VERSION_MAX,
+    })
+    const results = new Map(
+      responses.flatMap(({ name: topic, partitionResponses }) =>
+        partitionResponses.map((one) => [keyOf({ topic, partition: one.index }), one] as const),
+      ),
+    )
+    return places.map((place) => results.get(keyOf(place)))
+  }
+
+  #settle(partition: FilledPartition, cut: CutBatches, result: Result | undefined): boolean {
+    const code = result?.errorCode ?? ErrorCode.REQUEST_TIMED_OUT
+    const isAppended = code === ErrorCode.NONE
+    if (result !== undefined && (isAppended || code === ErrorCode.DUPLICATE_SEQUENCE_NUMBER)) {
+      this.#failingSinceMs.delete(partition)
+      this.wake(partition, isAppended ? cut.to : Math.max(result.logEnd, partition.next))
+      return true
+    }
+    const error = new KafkaError(
+      code,
+      `restore ${partition.topic}-${partition.partition}`,
+      result?.errorMessage,
+    )
+    const hasTimedOut = this.#hasTimedOut(partition)
+    // A leader that does not know yet that it was replaced may have a shorter log.
+    const mayPass = code === ErrorCode.OFFSET_OUT_OF_RANGE || code === ErrorCode.CORRUPT_MESSAGE
+    if (mayPass ? hasTimedOut : !error.retriable) this.#host.failed(error)
+    else this.#host.delayed(error)
+    return false
+  }
+
+  /** Notes a failure. True once the partition has only failed for longer than the request timeout. */
+  #hasTimedOut(partition: FilledPartition): boolean {
+    const { env, requestTimeoutMs } = this.#host.cluster
+    const nowMs = env.clock.monotonicMs()
+    const sinceMs = this.#failingSinceMs.get(partition) ?? nowMs
+    this.#failingSinceMs.set(partition, sinceMs)
+    return nowMs - sinceMs > requestTimeoutMs
+  }
+}
