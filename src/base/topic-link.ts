@@ -10,6 +10,8 @@ export interface TopicLink {
   readonly sourceTopicId: string
   /** Rises whenever a process takes the topic over. Writes of an earlier generation are refused. */
   readonly generation: number
+  /** Orders the reports and updates of one generation. */
+  readonly sequence: number
   /** A `LinkPhase`. */
   readonly phase: number
   /** When the current generation last reported, by the controller's clock. */
@@ -32,7 +34,7 @@ export interface PartitionLink {
   readonly missed: number
   /** The source compacted records that had waited longer than `delete.retention.ms`, so tombstones or markers may be missing here. */
   readonly mayLackTombstones: boolean
-  /** Why copying has stopped for good. */
+  /** Why copying has stopped. */
   readonly stopped: string | null
   /** The source's leader epochs around the log end, ascending. Each is stored before its first batch is appended. */
   readonly epochs: readonly SourceEpoch[]
@@ -63,7 +65,7 @@ export const unreportedPartition = (index: number): PartitionLink => ({
 export const isLinked = (link: Pick<TopicLink, 'phase'> | undefined): boolean =>
   link !== undefined && link.phase !== LinkPhase.promoted
 
-/** Configs that describe how this cluster stores a topic. A link sets them only when it creates the topic, and operators may change them. */
+/** Configs of how this cluster stores a topic. A link sets them only at creation, and operators may change them. */
 export const isLocalConfig = (name: string): boolean =>
   /^(chronik\.|remote\.|local\.retention\.)|\.throttled\.replicas$|^min\.insync\.replicas$/.test(
     name,

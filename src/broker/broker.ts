@@ -19,6 +19,7 @@ import { nodePrincipal } from '../security/principal.ts'
 import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts'
 import type { Share } from '../share/share.ts'
 import { servedApis } from './api-table.ts'
+import { linkApis } from './api-tables/link.ts'
 import { ClientListener } from './connection/client-listener.ts'
 import { ClusterView } from './cluster-view.ts'
 import { declareConnectionMetrics } from './connection/connection-metrics.ts'
@@ -116,7 +117,7 @@ export class Broker {
     this.#balance = new LeaderBalance({ env, host, metadata: controller })
     this.#housekeeping = new Housekeeping(this.#services)
     this.#budgets = requestBudgets(config['chronik.inflight.bytes.max'])
-    const apis = servedApis(this.#services)
+    const apis = [...servedApis(this.#services), ...linkApis(this.#services)]
     const counting =
       options.metrics && new RequestMetrics(options.metrics, { clock: env.clock, apis })
     const dispatcher = new Dispatcher({ apis, authorizer, log: env.log, metrics: counting })

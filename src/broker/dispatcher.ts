@@ -3,7 +3,7 @@
 
 import { assert } from '../base/assert.ts'
 import type { Logger } from '../env/env.ts'
-import { API_VERSIONS_KEY, PRODUCE_KEY } from '../protocol/api-keys.ts'
+import { API_VERSIONS_KEY, carriesRecords, PRODUCE_KEY } from '../protocol/api-keys.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { errorFinder } from '../protocol/error-fields.ts'
 import { MissingBytes, ProtocolError } from '../protocol/errors.ts'
@@ -124,7 +124,7 @@ interface ApiSchemas<Request, Response> {
 }
 
 /**
- * Only Produce carries records. The largest of the others name every partition of the cluster (50,000 by default, topic
+ * Only Produce and WriteLinked carry records. The largest of the others name every partition of the cluster (50,000 by default, topic
  * names of up to 249 bytes): a few MB. Decoding makes objects of them, many times their size, so they are bounded here,
  * whatever `socket.request.max.bytes` allows.
  */
@@ -344,7 +344,7 @@ export class Dispatcher {
   ): ServedApi | undefined {
     const api = this.#byKey.get(header.apiKey)
     if (api === undefined) throw new ProtocolError(`API ${header.apiKey} is not served`)
-    if (api.key !== PRODUCE_KEY && bytes > REQUEST_BYTES_MAX_BUT_PRODUCE) {
+    if (!carriesRecords(api.key) && bytes > REQUEST_BYTES_MAX_BUT_PRODUCE) {
       throw new ProtocolError(
         `the ${api.name} request has ${bytes} bytes, but at most ${REQUEST_BYTES_MAX_BUT_PRODUCE} are allowed`,
       )

@@ -89,6 +89,6 @@ function transactionCluster(parts: Parts): TransactionCluster {
 }
 
 function participantOf(partition: Partition): LocalParticipant {
-  const { topic, topicId, index, isRestoring, transactions, log } = partition
-  return { topic, topicId, index, isRestoring, transactions, isLeader: log.role.kind === 'leader' }
+  const { topic, topicId, index, isReadOnly, transactions, log } = partition
+  return { topic, topicId, index, isReadOnly, transactions, isLeader: log.role.kind === 'leader' }
 }

@@ -336,6 +336,7 @@ export class Partitions {
       env: this.#env,
       rebuilds: this.#rebuilds,
       formatLevel: () => this.#host.formatLevel,
+      link: () => this.#metadata.image.links.get(topic.image.id),
       ...(older === undefined ? {} : { older }),
     })
     if (topic.deleted) {

@@ -27,6 +27,8 @@ export interface CommittedOfGroup {
   }[]
 }
 
+export const UNSTABLE_OFFSET = -1
+
 /** Since it, several groups are asked for at once. */
 const SEVERAL_SINCE = 8
 /** Later versions name topics by id only. */
@@ -37,8 +39,8 @@ const GROUPS_AT_ONCE = 100
 const NODE_MS_MAX = 5_000
 
 /**
- * By the names of the groups. Throws KafkaError, RequestError: transient while groups move between nodes, and with `requireStable` while
- * an open transaction has offsets (KIP-447).
+ * By the names of the groups. Throws KafkaError, RequestError: transient while groups move between nodes. With `requireStable`, an offset
+ * that an open transaction may change is `UNSTABLE_OFFSET` (KIP-447).
  */
 export async function allCommitted(
   cluster: Cluster,
@@ -132,7 +134,7 @@ async function committedBy(
     throwIfError(errorCode, `offsets of group ${group}`)
     for (const { name, partitions } of topics) {
       for (const one of partitions) {
-        if (requireStable && stillExists(one))
+        if (requireStable && stillExists(one) && !isUnstable(one))
           throwIfError(one.errorCode, `offset of group ${group} in ${name}-${one.partitionIndex}`)
       }
     }
@@ -142,10 +144,10 @@ async function committedBy(
       topics: topics.map(({ name, partitions }) => ({
         name,
         partitions: partitions
-          .filter(({ committedOffset }) => committedOffset >= 0)
+          .filter((one) => one.committedOffset >= 0 || (requireStable && isUnstable(one)))
           .map((one) => ({
             partition: one.partitionIndex,
-            offset: one.committedOffset,
+            offset: isUnstable(one) ? UNSTABLE_OFFSET : one.committedOffset,
             leaderEpoch: one.committedLeaderEpoch,
             metadata: one.metadata,
           })),
@@ -178,6 +180,9 @@ async function startOffsetsOf(
     }
   })
 }
+
+const isUnstable = ({ errorCode }: { readonly errorCode: number }): boolean =>
+  errorCode === ErrorCode.UNSTABLE_OFFSET_COMMIT
 
 /** A group or a topic may be deleted between two requests. */
 const stillExists = ({ errorCode }: { readonly errorCode: number }): boolean =>

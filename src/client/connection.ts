@@ -2,10 +2,12 @@
 // it opens. A request that gets no answer in time takes the connection down, since every later answer would wait
 // behind it.
 
+import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
 import type { Connection, NetAddress } from '../env/network.ts'
 import type { Timer } from '../env/env.ts'
 import type { ConnectTls } from '../env/tls.ts'
 import { VERSION } from '../base/version.ts'
+import { LINK_API_KEYS } from '../protocol/api-keys.ts'
 import { ErrorCode, errorMessage, errorName } from '../protocol/error-codes.ts'
 import { FrameSplitter } from '../protocol/frames.ts'
 import { peekCorrelationId } from '../protocol/headers.ts'
@@ -229,9 +231,14 @@ export class BrokerConnection {
     if (body.errorCode !== 0) {
       throw new Error(`ApiVersions: ${errorName(body.errorCode)}: ${errorMessage(body.errorCode)}`)
     }
-    this.#versions = new Map(
-      body.apiKeys.map((api) => [api.apiKey, { min: api.minVersion, max: api.maxVersion }]),
-    )
+    const levels = body.supportedFeatures.find(({ name }) => name === LEVEL_FEATURE)
+    const unlisted = (levels?.maxVersion ?? 0) >= Level.LINK ? Object.values(LINK_API_KEYS) : []
+    this.#versions = new Map<number, { min: number; max: number }>([
+      ...body.apiKeys.map(
+        (api) => [api.apiKey, { min: api.minVersion, max: api.maxVersion }] as const,
+      ),
+      ...unlisted.map(({ key }) => [key, { min: 0, max: 0 }] as const),
+    ])
   }
 
   async #authenticate(): Promise<void> {

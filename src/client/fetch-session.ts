@@ -34,6 +34,8 @@ export interface FetchedPlace {
   readonly logStart: number
   /** The leader's log has other records than what was read before: nothing was read. */
   readonly isOther: boolean
+  /** With `isOther`: the logs differ from this offset on, at the latest. */
+  readonly divergesAt?: number
   /** Batches as they came; the last one may be cut. */
   readonly bytes: Uint8Array
 }
@@ -199,6 +201,7 @@ function fetchedOf(
         highWatermark,
         logStart: more.logStartOffset,
         isOther: more.divergingEpoch.endOffset >= 0,
+        divergesAt: more.divergingEpoch.endOffset,
         bytes: records ?? new Uint8Array(0),
       })
     }

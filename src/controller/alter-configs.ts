@@ -11,6 +11,7 @@ import {
   validateTopicConfigs,
 } from '../base/config/validate.ts'
 import { validateGroupConfigs } from '../base/config/validate-group.ts'
+import { isLinked, isLocalConfig, linkedTopicMessage } from '../base/topic-link.ts'
 import type { Decision } from '../replicated/state-machine.ts'
 import {
   type AlterConfigsResource,
@@ -209,7 +210,10 @@ function resourceOf(
       current: topic.configs,
       defaultOf: topicDefaults,
       isList: (name) => definitionOf(topicConfigs, name)?.type === 'list',
-      lockedBecause: (name) => fixedConfigProblem(topic, name),
+      lockedBecause: (name) =>
+        isLinked(state.links.get(topic.id)) && !isLocalConfig(name)
+          ? `${name} can't be changed: ${linkedTopicMessage(topic.name)}`
+          : fixedConfigProblem(topic, name),
       validate: (texts, after) =>
         validateTopicConfigs(texts) ??
         (texts.some(([name]) => name.endsWith('.compaction.lag.ms'))

@@ -32,6 +32,8 @@ export function backupImage(image: MetadataImage): MetadataImage {
     members: new Map(),
     removedMembers: new Map(),
     bucketLease: undefined,
+    // A linked topic is restored as an ordinary one.
+    links: new Map(),
     features: new Map([...image.features, [LEVEL_FEATURE, Math.min(levelOf(image), BACKUP_LEVEL)]]),
   }
 }

@@ -44,6 +44,7 @@ export const COMMAND_LEVELS: Readonly<Record<CommandName, number>> = {
   reportConfigurations: Level.MEMBERSHIP,
   changeTiers: Level.TIERS,
   changeBucketLease: Level.BUCKET_LEASE,
+  alterLinks: Level.LINK,
 }
 
 export function encodeCall({ name, args }: CommandCall): Uint8Array {

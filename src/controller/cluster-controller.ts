@@ -188,6 +188,10 @@ export class ClusterController implements MetadataView {
     return this.#run('changeTiers', args)
   }
 
+  alterLinks(...args: Args<'alterLinks'>): Promise<Result<'alterLinks'>> {
+    return this.#run('alterLinks', args)
+  }
+
   changeBucketLease(...args: Args<'changeBucketLease'>): Promise<Result<'changeBucketLease'>> {
     return this.#run('changeBucketLease', args)
   }

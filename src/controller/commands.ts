@@ -5,6 +5,8 @@ import type { NodeId } from '../base/brand.ts'
 import type { BucketLeaseChange } from '../base/bucket-lease.ts'
 import type { TierChange } from '../base/tier-state.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
+import type { RequestOf } from '../protocol/message.ts'
+import type { alterLinks } from '../protocol/messages/link.ts'
 import type { AccessRule, AccessRuleFilter } from '../security/access-rule.ts'
 import type { DelegationToken } from '../security/delegation-token.ts'
 import type { Principal } from '../security/principal.ts'
@@ -31,6 +33,8 @@ export const isUndecided = ({ errorCode }: CommandResult): boolean =>
   errorCode === ErrorCode.NOT_CONTROLLER ||
   errorCode === ErrorCode.KAFKA_STORAGE_ERROR ||
   errorCode === ErrorCode.REQUEST_TIMED_OUT
+
+export type LinkChange = RequestOf<typeof alterLinks>['changes'][number]
 
 export interface ConfigText {
   readonly name: string
@@ -249,6 +253,8 @@ export interface ControllerCommands extends ReassignmentCommands {
   changeTiers(changes: readonly SeenTierChange[]): Promise<CommandResult[]>
   /** INVALID_UPDATE_VERSION: another lease is active than the one that it replaces. */
   changeBucketLease(change: BucketLeaseChange): Promise<CommandResult>
+  /** FENCED_STATE_EPOCH: the topic is deleted, promoted, or has another generation. */
+  alterLinks(changes: readonly LinkChange[]): Promise<CommandResult[]>
   /** Whether the node is to lead nothing. BROKER_NOT_AVAILABLE: there is no such node. */
   setDraining(nodeId: NodeId, draining: boolean): Promise<CommandResult>
 }

@@ -41,6 +41,7 @@ import {
   DONE,
   failed,
   type IncrementalAlterConfigsResource,
+  type LinkChange,
   type ProducerIdBlock,
   type SeenTierChange,
   type TokenResult,
@@ -337,6 +338,10 @@ export class Controller implements MetadataView {
 
   changeTiers(changes: readonly SeenTierChange[]): Promise<CommandResult[]> {
     return this.#topicCommands.changeTiers(changes)
+  }
+
+  alterLinks(changes: readonly LinkChange[]): Promise<CommandResult[]> {
+    return this.#topicCommands.alterLinks(changes)
   }
 
   async changeBucketLease(change: BucketLeaseChange): Promise<CommandResult> {

@@ -1,5 +1,6 @@
 // Decides DeleteTopics and CreatePartitions.
 
+import { isLinked, linkedTopicMessage } from '../base/topic-link.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import type { Decision } from '../replicated/state-machine.ts'
@@ -105,6 +106,9 @@ function decideOne(
       'INVALID_REQUEST',
       `Partitions can't be added to '${name}': their number determines which node is the coordinator of each key.`,
     )
+  }
+  if (isLinked(state.links.get(topic.id))) {
+    return failed('POLICY_VIOLATION', `Partitions can't be added: ${linkedTopicMessage(name)}.`)
   }
   const has = topic.partitions.length
   if (count <= has) {

@@ -20,6 +20,7 @@ import { draining } from './records/draining.ts'
 import { feature } from './records/feature.ts'
 import { groupConfig } from './records/group-config.ts'
 import { level } from './records/level.ts'
+import { topicLink } from './records/topic-link.ts'
 import { metadataVoters, partitionVoters } from './records/voters.ts'
 import { partitions } from './records/partitions.ts'
 import { producerIds } from './records/producer-ids.ts'
@@ -55,6 +56,7 @@ const KINDS = {
   partitionVoters,
   metadataVoters,
   topicConfig,
+  topicLink,
   topicDeleted,
 }
 

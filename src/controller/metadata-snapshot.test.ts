@@ -204,6 +204,27 @@ const GROUP_CONFIGS: readonly MetadataRecord[] = [
   { type: 'groupConfig', groupId: 'gone', name: 'share.delivery.count.limit', value: null },
 ]
 
+const LINK = {
+  ...{ type: 'topicLink' as const, topicId: [...STATE.topicsById.keys()].toSorted()[0]! },
+  ...{
+    sourceClusterId: 'söurce',
+    sourceTopicId: 'AQIDBAUGBwgJCgsMDQ4PEA',
+    generation: 3,
+    phase: 0,
+  },
+  ...{ reportedAtMs: 1_767_225_600_000, leaseMs: 12_000, caughtUpAtMs: 1_767_225_599_000 },
+} as const
+const LINKED_PARTITION = {
+  ...{ index: 0, end: 2 ** 40, sourceEnd: 2 ** 41, missed: 5, mayLackTombstones: true },
+  ...{ stopped: 'diverged', epochs: [{ epoch: 7, startOffset: 9 }] },
+  anchor: { offset: 11, crc: 0xfedc_ba98, recordCount: 2 },
+}
+const LINKS: readonly MetadataRecord[] = [
+  { type: 'level', level: 14 },
+  { ...LINK, sequence: 1, partitions: [LINKED_PARTITION] },
+  { ...LINK, sequence: 2, partitions: [] },
+]
+
 /** By level of formats. */
 const STATES: Readonly<Record<string, MetadataState>> = {
   'metadata-snapshot-v1': STATE,
@@ -215,6 +236,7 @@ const STATES: Readonly<Record<string, MetadataState>> = {
   'metadata-snapshot-tiers': TIERS.reduce(applyRecord, STATE),
   'metadata-snapshot-bucket-lease': BUCKET_LEASE.reduce(applyRecord, STATE),
   'metadata-snapshot-group-configs': GROUP_CONFIGS.reduce(applyRecord, STATE),
+  'metadata-snapshot-links': LINKS.reduce(applyRecord, STATE),
 }
 const fixtureOf = (name: string): string => join(import.meta.dirname, 'fixtures', `${name}.bin`)
 

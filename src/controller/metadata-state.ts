@@ -18,6 +18,7 @@ export interface MetadataState extends MetadataImage {
   readonly users: MapOf<MetadataImage['users']>
   readonly delegationTokens: MapOf<MetadataImage['delegationTokens']>
   readonly clientQuotas: MapOf<MetadataImage['clientQuotas']>
+  readonly links: MapOf<MetadataImage['links']>
   readonly tiers: PersistentMap<TierState, LogId>
   readonly formerManifests: PersistentMap<string, LogId>
   readonly reassignments: PersistentMap<PartitionKey, LogId>
@@ -52,6 +53,7 @@ export const EMPTY_METADATA: MetadataState = {
   tiers: PersistentMap.empty(),
   formerManifests: PersistentMap.empty(),
   bucketLease: undefined,
+  links: PersistentMap.empty(),
 }
 
 /** The state after one batch; `next` is the offset after it. */

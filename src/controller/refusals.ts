@@ -44,6 +44,7 @@ export const refusals: Refusals = {
   alterReassignments: (error, partitions) => partitions.map(() => error),
   reportConfigurations: (error, reports) => reports.map(() => error),
   changeTiers: (error, changes) => changes.map(() => error),
+  alterLinks: (error, changes) => changes.map(() => error),
   changeBucketLease: (error) => error,
   updateFeatures: (error) => error,
   catchUp: (error) => error,

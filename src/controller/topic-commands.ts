@@ -7,6 +7,7 @@ import { ZERO_UUID } from '../protocol/schema.ts'
 import type { CommandOutcome, Decision } from '../replicated/state-machine.ts'
 import { quotaEntityKey } from '../security/client-quota.ts'
 import { decideAlterConfigs, decideIncrementalAlterConfigs, resourceKey } from './alter-configs.ts'
+import { decideAlterLinks } from './alter-links.ts'
 import { decideAlterQuotas } from './alter-quotas.ts'
 import { decideChangeTiers } from './change-tiers.ts'
 import type {
@@ -19,6 +20,7 @@ import type {
   CreateTopicResult,
   DeleteTopicResult,
   IncrementalAlterConfigsResource,
+  LinkChange,
   QuotaAlteration,
   SeenTierChange,
   TopicKey,
@@ -216,6 +218,15 @@ export class TopicCommands {
       weightOf: () => 1,
       decide: decideChangeTiers,
       refuse: refusals.changeTiers,
+    })
+  }
+
+  alterLinks(changes: readonly LinkChange[]): Promise<CommandResult[]> {
+    return this.#run(changes, {
+      weightOf: ({ partitionCount, partitions, configs }) =>
+        ofPartitions(partitionCount + partitions.length) + configs.length,
+      decide: (state, some) => decideAlterLinks(state, some, this.#options.contextOf(state)),
+      refuse: refusals.alterLinks,
     })
   }
 

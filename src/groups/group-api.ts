@@ -32,6 +32,8 @@ export interface GroupRequestContext {
   readonly mayCommit?: (topic: string) => boolean
   /** Offsets of topics that are being restored: they are committed whoever is a member. */
   readonly isOfRestore?: boolean
+  /** Offsets that a cluster link copies: they never rewind an offset that was committed in this cluster. */
+  readonly isOfLink?: boolean
 }
 
 export type JoinGroupRequest = RequestOf<typeof joinGroup>

@@ -12,6 +12,9 @@ import { groupMetadataKey, groupMetadataValue } from '../protocol/persisted/grou
 import { offsetCommitKey, offsetCommitValue } from '../protocol/persisted/offset-commit.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 
+/** Stored as the leader epoch of an offset that a cluster link has copied. Clients see -1. */
+export const LINKED_OFFSET_EPOCH = -2
+
 /** A committed offset. */
 export interface OffsetEntry {
   readonly offset: number

@@ -11,6 +11,7 @@ import type {
   OffsetCommitRequest,
   OffsetCommitResponse,
 } from './group-api.ts'
+import { LINKED_OFFSET_EPOCH } from './group-records.ts'
 import type { GroupShard, OffsetCommit } from './group-shard.ts'
 
 /** The first version of OffsetCommit that names topics by id. */
@@ -25,6 +26,8 @@ export interface CommitPath {
   readonly isTransactional: boolean
   /** Checks the member and appends, before it returns. */
   readonly append: (commit: OffsetCommit) => Promise<ErrorCode>
+  /** True refuses the offset with OFFSET_OUT_OF_RANGE. */
+  readonly isAhead?: ((topic: string, partition: number, offset: number) => boolean) | undefined
 }
 
 export async function commitGroupOffsets(
@@ -41,7 +44,8 @@ export async function commitGroupOffsets(
   const { shard, errorCode } = routeOf()
   const append: CommitPath['append'] = (commit) =>
     shard?.commit(commit) ?? Promise.resolve(errorCode)
-  return appendOffsets(request, context, options, { byId, isTransactional: false, append })
+  const isAhead = context.isOfLink === true ? shard?.offsets.localLead(request.groupId) : undefined
+  return appendOffsets(request, context, options, { byId, isTransactional: false, append, isAhead })
 }
 
 /**
@@ -72,7 +76,7 @@ export async function appendOffsets(
   request: OffsetCommitRequest,
   context: GroupRequestContext,
   options: GroupCoordinatorOptions,
-  { byId, isTransactional, append }: CommitPath,
+  { byId, isTransactional, append, isAhead }: CommitPath,
 ): Promise<OffsetCommitResponse> {
   const { metadata } = options
   const nowMs = options.env.clock.nowMs()
@@ -83,6 +87,7 @@ export async function appendOffsets(
       retentionTimeMs < 0 ? -1 : Math.min(nowMs + retentionTimeMs, Number.MAX_SAFE_INTEGER),
   }
   const isOfMember = request.generationIdOrMemberEpoch >= 0
+  const epochOfNonMember = context.isOfLink === true ? LINKED_OFFSET_EPOCH : NO_EPOCH
   const offsets: CommittedEntry[] = []
   /** What each partition is told unless the commit itself fails. */
   const answers = request.topics.map((topic) => {
@@ -91,9 +96,12 @@ export async function appendOffsets(
       const refused = refusal(name, partition, context, options)
       if (refused === ErrorCode.NONE && name !== undefined) {
         const { partitionIndex, committedOffset } = partition
+        if (isAhead?.(name, partitionIndex, committedOffset) === true) {
+          return { partitionIndex, errorCode: ErrorCode.OFFSET_OUT_OF_RANGE }
+        }
         const entry = {
           offset: committedOffset,
-          leaderEpoch: isOfMember ? epochOf(name, partition, metadata) : NO_EPOCH,
+          leaderEpoch: isOfMember ? epochOf(name, partition, metadata) : epochOfNonMember,
           metadata: partition.committedMetadata ?? '',
           topicId: metadata.topicId(name),
           ...times,
@@ -127,7 +135,7 @@ function epochOf(
   metadata: GroupMetadataPort,
 ): number {
   const current = metadata.leaderEpoch(topic, partitionIndex) ?? NO_EPOCH
-  return committedLeaderEpoch <= current ? committedLeaderEpoch : NO_EPOCH
+  return committedLeaderEpoch <= current ? Math.max(committedLeaderEpoch, NO_EPOCH) : NO_EPOCH
 }
 
 export function refusedCommit(

@@ -185,7 +185,7 @@ function fetchTopic(
 function present(entry: OffsetEntry): Omit<FetchedPartition, 'partitionIndex'> {
   return {
     committedOffset: entry.offset,
-    committedLeaderEpoch: entry.leaderEpoch,
+    committedLeaderEpoch: Math.max(entry.leaderEpoch, -1),
     metadata: entry.metadata,
     errorCode: ErrorCode.NONE,
   }

@@ -3,7 +3,7 @@
 import { NO_PRODUCER_ID } from '../records/batch-header.ts'
 import type { TransactionEnd } from '../replicated/coordinator-shard.ts'
 import { type CommittedEntry, CommittedOffsets } from './committed-offsets.ts'
-import type { OffsetRecord } from './group-records.ts'
+import { LINKED_OFFSET_EPOCH, type OffsetRecord } from './group-records.ts'
 import { InFlightOffsets, partitionKey } from './in-flight-offsets.ts'
 import { TransactionalOffsets } from './transactional-offsets.ts'
 
@@ -58,6 +58,16 @@ export class ShardOffsets {
       (this.inFlight.get(group, topic, partition)?.transactionalCount ?? 0) > 0 ||
       this.#transactional.has(group, topic, partition)
     )
+  }
+
+  /** Returns a test of whether the group has committed a higher offset in this cluster than one that a link brings. */
+  localLead(group: string): (topic: string, partition: number, offset: number) => boolean {
+    const local = new Map<string, number>()
+    for (const { topic, partition, entry } of this.latest(group)) {
+      if (entry.leaderEpoch !== LINKED_OFFSET_EPOCH)
+        local.set(partitionKey(topic, partition), entry.offset)
+    }
+    return (topic, partition, offset) => (local.get(partitionKey(topic, partition)) ?? -1) > offset
   }
 
   /** The last record of each of the group's keys, in whichever stage; of all topics, or `only` of some. */

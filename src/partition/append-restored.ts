@@ -35,7 +35,7 @@ export function appendRestored(
   if (end.offset < at) {
     return refused(ErrorCode.OFFSET_OUT_OF_RANGE, `the log ends at offset ${end.offset}`)
   }
-  const problem = problemOf(records ?? new Uint8Array(0), at)
+  const problem = copiedBatchesProblem(records ?? new Uint8Array(0), at)
   if (problem !== undefined) return refused(ErrorCode.CORRUPT_MESSAGE, problem)
   const batches = records!
   if (!transactions.isEnabled && hasTransactionalBatch(batches)) {
@@ -43,7 +43,15 @@ export function appendRestored(
   }
   // `chronik restore` does this too, for nodes of version 0.2.0. The command of that version does not.
   retireProducerIds(batches)
-  const result = log.append(batches)
+  return appendCopied(target, batches)
+}
+
+/** Appends batches of another log, which the caller has checked. */
+export function appendCopied(
+  target: Pick<ProduceTarget, 'log' | 'traffic'>,
+  batches: Uint8Array,
+): ProduceResult {
+  const result = target.log.append(batches)
   if (result.kind === 'rejected') return refused(rejectionErrorCode(result.reason))
   target.traffic.producedBytes += batches.length
   for (const start of header.batchesIn(batches)) {
@@ -54,8 +62,8 @@ export function appendRestored(
 
 const ACCEPTED = { kind: 'accepted', logAppendTimeMs: -1, voters: undefined } as const
 
-/** Undefined: they are as they were. */
-function problemOf(bytes: Uint8Array, from: number): string | undefined {
+/** Undefined: the batches are intact, and contiguous from this offset on. */
+export function copiedBatchesProblem(bytes: Uint8Array, from: number): string | undefined {
   let next = from
   let at = 0
   while (at < bytes.length) {

@@ -5,6 +5,7 @@
 import { Bag, type Placed } from '../base/bag.ts'
 import { isRestoring, type TopicConfigs } from '../base/config/topic-configs.ts'
 import { asLeaderEpoch, asOffset, type Offset } from '../base/brand.ts'
+import type { TopicLink } from '../base/topic-link.ts'
 import type { Env } from '../env/env.ts'
 import type { Limiter } from '../env/limiter.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
@@ -17,6 +18,7 @@ import { readForFetch, type FetchAnswer, type FetchRequest } from './fetch.ts'
 import type { CompactionResult } from './compaction.ts'
 import { Compactor } from './compactor.ts'
 import { checkLeader } from './leader-check.ts'
+import { LinkedLog } from './linked-log.ts'
 import { listOffset, type ListOffsetAnswer, type ListOffsetRequest } from './list-offsets.ts'
 import { OldSegments } from './old-segments.ts'
 import { appendProduced, type ProduceRequest, type ProduceResult } from './produce.ts'
@@ -54,6 +56,8 @@ export interface PartitionOptions {
   readonly formatLevel: () => number
   /** What of the log is in the object store; absent where this node has none. */
   readonly older?: OlderRecords
+  /** The topic's cluster link, from this node's current metadata. */
+  readonly link?: () => TopicLink | undefined
 }
 
 export class Partition {
@@ -66,6 +70,7 @@ export class Partition {
   readonly producers: ProducerTracker
   readonly transactions: PartitionTransactions
   readonly stable: StableRecords
+  readonly linked: LinkedLog
   readonly traffic: Traffic = { producedBytes: 0, producedRecords: 0, fetchedBytes: 0 }
   readonly #clock: Env['clock']
   readonly #abortedIndex: AbortedIndex
@@ -100,9 +105,15 @@ export class Partition {
     this.producers = producers
     this.#abortedIndex = index
     this.stable = stable
+    this.linked = new LinkedLog({
+      ...{ topic: this.topic, index: this.index, log, clock, producers, traffic: this.traffic },
+      link: options.link ?? (() => undefined),
+      advanceLogStart: (to) => this.#advanceLogStart(asOffset(to)),
+    })
     this.transactions = new PartitionTransactions({
       ...{ ...shared, producers },
-      isRestoring: () => this.isRestoring,
+      isReadOnly: () => this.isReadOnly,
+      forgetCopiedProducers: () => this.linked.forgetCopiedProducers(),
     })
     this.#compactor = new Compactor(log, { clock, log: logger }, formatLevel, {
       get cleanableEnd() {
@@ -181,7 +192,10 @@ export class Partition {
    * `onceSafe` tells how the commit of an accepted one ends.
    */
   produce(request: ProduceRequest): ProduceResult {
-    return appendProduced(this, request, this.#clock.nowMs())
+    this.linked.forgetCopiedProducers()
+    return (
+      this.linked.refusal(request.records) ?? appendProduced(this, request, this.#clock.nowMs())
+    )
   }
 
   /** As `produce`, for what a restore sends. */
@@ -234,22 +248,23 @@ export class Partition {
     const isCompacted = policy.includes('compact') && !policy.includes('delete')
     const isKept = isCompacted && (to <= this.log.logStart || to > this.log.localStart)
     // A restored log begins where it did.
-    if (isKept && !this.isRestoring) {
+    if (this.linked.isLinked || (isKept && !this.isRestoring)) {
       return { error: ErrorCode.POLICY_VIOLATION, logStart: -1 }
     }
     if (to < 0 || to > this.log.highWatermark) {
       return { error: ErrorCode.OFFSET_OUT_OF_RANGE, logStart: -1 }
     }
-    if (to > this.log.logStart) {
-      const areKept = await this.producers.keepPast(to)
-      // Once it is closed nobody keeps what is known of producers: the log start stays where it is.
-      const lost = this.#closed ? ErrorCode.NOT_LEADER_OR_FOLLOWER : checkLeader(this.log.role, -1)
-      if (lost !== ErrorCode.NONE) return { error: lost, logStart: -1 }
-      if (!areKept) return { error: ErrorCode.KAFKA_STORAGE_ERROR, logStart: -1 }
-      const error = commitErrorCode(await this.log.advanceLogStart(to))
-      if (error !== ErrorCode.NONE) return { error, logStart: -1 }
-    }
-    return { error: ErrorCode.NONE, logStart: this.log.logStart }
+    const error = to > this.log.logStart ? await this.#advanceLogStart(to) : ErrorCode.NONE
+    return { error, logStart: error === ErrorCode.NONE ? this.log.logStart : -1 }
+  }
+
+  async #advanceLogStart(to: Offset): Promise<ErrorCode> {
+    const areKept = await this.producers.keepPast(to)
+    // A closed partition saves no producer snapshot, so its log start must stay.
+    const lost = this.#closed ? ErrorCode.NOT_LEADER_OR_FOLLOWER : checkLeader(this.log.role, -1)
+    if (lost !== ErrorCode.NONE) return lost
+    if (!areKept) return ErrorCode.KAFKA_STORAGE_ERROR
+    return commitErrorCode(await this.log.advanceLogStart(to))
   }
 
   /** Confirms this leadership with a majority, for answers that must not be stale (law R9). */
@@ -266,8 +281,8 @@ export class Partition {
     this.#oldSegments.look()
     const isReleased = await this.#release(() => this.#oldSegments.toRelease(this.config))
     if (!this.#closed && this.#oldSegments.isRollDue(this.config)) this.log.roll()
-    // Nothing expires during a restore, which ends by comparing the log with the backup. Tiered segments still leave the disk.
-    if (this.isRestoring) return isReleased
+    // A restore or a link sets the log start itself. Tiered segments still leave the disk.
+    if (this.isReadOnly) return isReleased
     const { role } = this.log
     const { config } = this
     if (!config['cleanup.policy'].includes('delete')) return isReleased
@@ -289,6 +304,11 @@ export class Partition {
 
   get isRestoring(): boolean {
     return isRestoring(this.config)
+  }
+
+  /** Only a restore or a cluster link appends to the log. */
+  get isReadOnly(): boolean {
+    return this.isRestoring || this.linked.isLinked
   }
 
   get isTiered(): boolean {

@@ -92,6 +92,7 @@ export class ProducerState {
   readonly #earlier = new Map<number, number>()
   /** Those that expired, oldest first, each with its last batch. */
   readonly #expired = new Map<number, ProducerEntry>()
+  #forgottenBelow = 0
 
   get size(): number {
     return this.#entries.size
@@ -277,7 +278,24 @@ export class ProducerState {
     return last === undefined ? 0 : sequencePlus(last.lastSequence, 1)
   }
 
+  /** Forgets the batches and markers below this offset, all of which must have been observed. Repeating it costs nothing. */
+  forgetBelow(offset: number): void {
+    if (offset <= this.#forgottenBelow) return
+    this.#forgottenBelow = offset
+    for (const entries of [this.#entries, this.#expired]) {
+      for (const [producerId, entry] of entries) {
+        const batches = entry.batches.filter(({ baseOffset }) => baseOffset >= offset)
+        if (batches.length < entry.batches.length) this.#earlier.delete(producerId)
+        entry.batches = batches
+        if (entry.marker !== undefined && entry.marker.offset < offset) delete entry.marker
+        const isEmpty = batches.length === 0 && entry.marker === undefined
+        if (isEmpty && this.ledger.openOf(producerId) === undefined) entries.delete(producerId)
+      }
+    }
+  }
+
   clear(): void {
+    this.#forgottenBelow = 0
     this.#entries.clear()
     this.#earlier.clear()
     this.ledger.restore(emptyLedger(asOffset(0)))

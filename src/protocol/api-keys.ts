@@ -101,16 +101,36 @@ export const API_KEYS = {
   UnregisterController: { key: 94, flexibleSince: 0 },
 } as const satisfies Readonly<Record<string, ApiInfo>>
 
-export type ApiName = keyof typeof API_KEYS
+/**
+ * Chronik's own APIs, far from the keys of Kafka and other vendors. ApiVersions does not list them, so no client meets an unknown key.
+ * A node serves them if it supports `Level.LINK`.
+ */
+export const LINK_API_KEYS = {
+  DescribeLinks: { key: 25_000, flexibleSince: 0 },
+  AlterLinks: { key: 25_001, flexibleSince: 0 },
+  WriteLinked: { key: 25_002, flexibleSince: 0 },
+  CommitLinkedOffsets: { key: 25_003, flexibleSince: 0 },
+} as const satisfies Readonly<Record<string, ApiInfo>>
+
+export const ALL_API_KEYS = { ...API_KEYS, ...LINK_API_KEYS }
+
+export type ApiName = keyof typeof ALL_API_KEYS
 
 export const API_VERSIONS_KEY = API_KEYS.ApiVersions.key
 export const PRODUCE_KEY = API_KEYS.Produce.key
 
+/** Only these requests may be as large as a record batch. */
+export const carriesRecords = (key: number): boolean =>
+  key === PRODUCE_KEY || key === LINK_API_KEYS.WriteLinked.key
+
 const BY_KEY: ReadonlyMap<number, ApiInfo & { readonly name: ApiName }> = new Map(
-  Object.entries(API_KEYS).map(([name, info]) => [info.key, { ...info, name: name as ApiName }]),
+  Object.entries(ALL_API_KEYS).map(([name, info]) => [
+    info.key,
+    { ...info, name: name as ApiName },
+  ]),
 )
 
-/** Undefined for a key that Kafka does not have. */
+/** Undefined for a key that neither Kafka nor Chronik has. */
 export function apiInfo(key: number): (ApiInfo & { readonly name: ApiName }) | undefined {
   return BY_KEY.get(key)
 }

@@ -2,7 +2,7 @@
 // records that are persisted or travel inside other messages carry their version themselves, as a
 // leading int16 (`versioned`).
 
-import { API_KEYS, type ApiName } from './api-keys.ts'
+import { ALL_API_KEYS, type ApiName } from './api-keys.ts'
 import { compileStruct } from './codec.ts'
 import { EncodeError, ProtocolError } from './errors.ts'
 import type { ValueCodec } from './plain-codecs.ts'
@@ -147,11 +147,11 @@ export function api<
   In<Request>,
   Out<Response>,
   In<Response>,
-  (typeof API_KEYS)[Name]['key'],
+  (typeof ALL_API_KEYS)[Name]['key'],
   Name
 > {
   const { name, versions } = definition
-  const { key, flexibleSince } = API_KEYS[name]
+  const { key, flexibleSince } = ALL_API_KEYS[name]
   return {
     key,
     name,

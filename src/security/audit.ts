@@ -29,6 +29,8 @@ export type AuditAction =
   | 'node.drain'
   | 'node.remove'
   | 'partitions.reassign'
+  | 'link.update'
+  | 'link.promote'
   | 'cluster.balance'
   | 'feature.upgrade'
   | 'loss.accept'

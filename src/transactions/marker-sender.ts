@@ -121,10 +121,10 @@ export class MarkerSender {
   async #write(item: MarkerRpcItem): Promise<number> {
     const { topicId, partition, transactionVersion, ...marker } = item
     const { cluster } = this.#options
-    if (cluster.participant(topicId, partition)?.isRestoring === true) {
-      // Such a topic has taken no batch from a producer, and a marker would shift the restored offsets. But the restore may have ended.
+    if (cluster.participant(topicId, partition)?.isReadOnly === true) {
+      // Such a topic has taken no batch from a producer, and a marker would shift the copied offsets. But it may be writable by now.
       if (!(await cluster.caughtUp())) return ErrorCode.REQUEST_TIMED_OUT
-      if (cluster.participant(topicId, partition)?.isRestoring === true) return ErrorCode.NONE
+      if (cluster.participant(topicId, partition)?.isReadOnly === true) return ErrorCode.NONE
     }
     const participant = cluster.participant(topicId, partition)
     if (participant === undefined) return ErrorCode.NOT_LEADER_OR_FOLLOWER

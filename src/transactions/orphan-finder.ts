@@ -110,7 +110,7 @@ export class OrphanFinder {
     const seen = new Map<string, number>()
     const suspects: Suspect[] = []
     for (const participant of cluster.ledParticipants()) {
-      if (participant.isRestoring) continue
+      if (participant.isReadOnly) continue
       const open = participant.transactions.unendedTransactions()
       for (const transaction of open) {
         const key = `${participant.topicId}-${participant.index}@${transaction.firstOffset}`

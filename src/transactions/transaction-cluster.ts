@@ -9,8 +9,8 @@ export interface LocalParticipant {
   readonly topic: string
   readonly topicId: string
   readonly index: number
-  /** While `chronik restore` fills the topic, the markers of its open transactions may be yet to come. */
-  readonly isRestoring: boolean
+  /** While a restore or a cluster link fills the topic, the markers of its open transactions may be yet to come. */
+  readonly isReadOnly: boolean
   readonly isLeader: boolean
   readonly transactions: TransactionParticipant
 }

@@ -173,7 +173,7 @@ test('a transaction whose topics the metadata has completes without the controll
 
 test('a topic that is being restored gets no marker, and holds up no transaction', async () => {
   const { a, begin, commit, now, stateOf } = await coordinatorRig()
-  a.isRestoring = true
+  a.isReadOnly = true
   await now(commit(await begin(['a'])))
   assert.deepEqual([await stateOf(), a.markers], ['CompleteCommit', []])
 })
@@ -274,11 +274,11 @@ test('a check at once finds young orphans, but leaves a topic that is being rest
   const { a, b, time, coordinator } = await coordinatorRig()
   a.begin({ producerId: 7, producerEpoch: 0 })
   b.begin({ producerId: RETIRED_PRODUCER_IDS_FROM, producerEpoch: 0 })
-  b.isRestoring = true
+  b.isReadOnly = true
   coordinator.checkOrphans()
   await time.advance(1)
   assert.deepEqual([a.open.length, b.open.length], [0, 1])
-  b.isRestoring = false
+  b.isReadOnly = false
   await time.advance(500)
   assert.deepEqual(b.open, [])
 })

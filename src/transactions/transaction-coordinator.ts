@@ -191,7 +191,7 @@ export class TransactionCoordinator implements TransactionJoinPort {
     const [verdict] = await this.#inquiries.ask([open], true)
     if (verdict === ErrorCode.NONE || verdict === ErrorCode.INVALID_TXN_STATE) return verdict
     if (verdict === undefined || !isNotHeld(verdict)) return ErrorCode.REQUEST_TIMED_OUT
-    if (transaction?.producerEpoch === open.producerEpoch && participant?.isRestoring === false) {
+    if (transaction?.producerEpoch === open.producerEpoch && participant?.isReadOnly === false) {
       return this.#orphans.abort(participant, transaction)
     }
     const hasOtherEpoch =

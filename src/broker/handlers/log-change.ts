@@ -29,6 +29,9 @@ const CHANGES = {
   leadersElected: ['leader.elect', 'preferred leaders elected', 'partitions'],
   partitionsReassigned: ['partitions.reassign', 'partitions reassigned', 'partitions'],
   nodesRemoved: ['node.remove', 'nodes marked as leaving', 'nodes'],
+  linkedTopicsCreated: ['topic.create', 'linked topics created', 'topics'],
+  linkedTopicsUpdated: ['link.update', 'partitions and configs of linked topics copied', 'topics'],
+  linkedTopicsPromoted: ['link.promote', 'linked topics promoted', 'topics'],
   featuresUpdated: ['feature.upgrade', 'features changed', 'features'],
 } as const satisfies Record<string, readonly [AuditAction, message: string, list: string]>
 

@@ -23,6 +23,7 @@ export const topicDeleted = define({
         : state.namesByCollision,
       formerManifests,
       reassignments,
+      links: state.links.without(id),
       partitionCount: state.partitionCount - partitions.length,
     }
   },

@@ -52,7 +52,8 @@ export interface ParticipantOptions {
   readonly logger: Logger
   /** Of this node's data directory. */
   readonly formatLevel: () => number
-  readonly isRestoring: () => boolean
+  readonly isReadOnly: () => boolean
+  readonly forgetCopiedProducers: () => void
 }
 
 export class PartitionTransactions implements TransactionParticipant, TransactionalAppender {
@@ -155,8 +156,9 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     const notLeader = checkLeader(this.#log.role, leaderEpoch)
     if (notLeader !== ErrorCode.NONE) return notLeader
     if (!this.#producers.inStep) return ErrorCode.NOT_LEADER_OR_FOLLOWER
-    // A marker would take an offset that the restore needs.
-    const isBlocked = !this.isEnabled || this.#options.isRestoring()
+    this.#options.forgetCopiedProducers()
+    // A marker would take an offset that the restore or the link needs.
+    const isBlocked = !this.isEnabled || this.#options.isReadOnly()
     return isBlocked ? ErrorCode.NOT_ENOUGH_REPLICAS : ErrorCode.NONE
   }
 

@@ -20,7 +20,7 @@ export class PartitionDouble implements LocalParticipant {
   readonly topicId: string
   readonly index = 0
   readonly isLeader = true
-  isRestoring = false
+  isReadOnly = false
   /** What it answers to markers. */
   markerError: ErrorCode = ErrorCode.NONE
   readonly markers: TransactionMarker[] = []

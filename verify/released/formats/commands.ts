@@ -37,6 +37,7 @@ type LaterCommand =
   | 'reportConfigurations'
   | 'changeTiers'
   | 'changeBucketLease'
+  | 'alterLinks'
 
 /** By name, so that none is forgotten: what it is called with, and what it answers. Those of later levels are not sent to this build. */
 const commands: {

@@ -69,6 +69,7 @@ type Later =
   | 'metadataVoters'
   | 'tier'
   | 'bucketLease'
+  | 'topicLink'
   | 'groupConfig'
 
 /** By type, so that none is forgotten. */

@@ -1,0 +1,32 @@
+// The handlers of `chronik link`. A link may write anything that was in a log, so it needs an ACL on the whole cluster.
+
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import {
+  alterLinks,
+  commitLinkedOffsets,
+  describeLinks,
+  writeLinked,
+} from '../../protocol/messages/link.ts'
+import { AclOperation } from '../../security/rights.ts'
+import { served, type ServedApi } from '../dispatcher.ts'
+import { inRounds } from '../group-metadata.ts'
+import { alterLinksHandler } from '../handlers/link/alter-links.ts'
+import { CommitLinkedOffsetsHandler } from '../handlers/link/commit-linked-offsets.ts'
+import { describeLinksHandler } from '../handlers/link/describe-links.ts'
+import { writeLinkedHandler } from '../handlers/link/write-linked.ts'
+import type { Services } from '../services.ts'
+
+export function linkApis(services: Services): readonly ServedApi[] {
+  const alter = { request: AclOperation.alter }
+  const catchUp = inRounds(
+    async () => (await services.controller.catchUp()).errorCode === ErrorCode.NONE,
+  )
+  return [
+    served(describeLinks, describeLinksHandler(services, catchUp), {
+      request: AclOperation.describe,
+    }),
+    served(alterLinks, alterLinksHandler(services), alter),
+    served(writeLinked, writeLinkedHandler(services, catchUp), alter),
+    served(commitLinkedOffsets, new CommitLinkedOffsetsHandler(services, catchUp), alter),
+  ]
+}

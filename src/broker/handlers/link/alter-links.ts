@@ -1,0 +1,64 @@
+// AlterLinks: creates, claims, updates and promotes linked topics, and stores their progress.
+
+import type { LinkChange } from '../../../controller/commands.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
+import { type alterLinks, LinkAction } from '../../../protocol/messages/link.ts'
+import { allowsOnCluster, quietly } from '../../../security/authorizer.ts'
+import { AclOperation, AclResource } from '../../../security/rights.ts'
+import type { ApiHandler } from '../../dispatcher.ts'
+import type { RequestContext } from '../../handler.ts'
+import type { Services } from '../../services.ts'
+import { logChange } from '../log-change.ts'
+
+type Request = RequestOf<typeof alterLinks>
+type Response = ResponseInputOf<typeof alterLinks>
+
+const AUDITED = [
+  [LinkAction.create, 'linkedTopicsCreated'],
+  [LinkAction.update, 'linkedTopicsUpdated'],
+  [LinkAction.beginPromotion, 'linkedTopicsPromoted'],
+] as const
+
+const DENIED = {
+  errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  errorMessage: 'A link needs the Create and Write ACLs on the topic.',
+}
+
+export function alterLinksHandler(services: Services): ApiHandler<Request, Response> {
+  return {
+    notes: 'Needs Write on each topic, and Create for a new one.',
+    failed: ({ changes }, errorCode) => ({
+      results: changes.map(() => ({ errorCode, errorMessage: null })),
+    }),
+    async handle(context, { changes }) {
+      const allowed = changes.filter((change) => isAllowed(services, context, change))
+      const decided = allowed.length === 0 ? [] : await services.controller.alterLinks(allowed)
+      const results = new Map(allowed.map((change, i) => [change, decided[i]!]))
+      for (const [audited, kind] of AUDITED) {
+        const asked = allowed.filter(({ action }) => action === audited)
+        logChange(
+          services,
+          context,
+          kind,
+          asked.map((change) => [change.name, results.get(change)?.errorCode]),
+        )
+      }
+      return { results: changes.map((change) => results.get(change) ?? DENIED) }
+    },
+  }
+}
+
+function isAllowed(
+  { authorizer }: Services,
+  context: RequestContext,
+  { action, name }: LinkChange,
+): boolean {
+  const { write, create } = AclOperation
+  if (!authorizer.allows(context, write, AclResource.topic, name)) return false
+  return (
+    action !== LinkAction.create ||
+    allowsOnCluster(quietly(authorizer), context, create) ||
+    authorizer.allows(context, create, AclResource.topic, name)
+  )
+}

@@ -1,0 +1,115 @@
+// CommitLinkedOffsets: stores the source's offsets for a group that has no members here.
+
+import { LinkPhase } from '../../../base/topic-link.ts'
+import { GroupError } from '../../../groups/group-batch.ts'
+import { alterShareOffsets } from '../../../groups/share/offsets.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
+import type { commitLinkedOffsets } from '../../../protocol/messages/link.ts'
+import { shareGroupIdProblem } from '../../../protocol/share-state-port.ts'
+import { AclOperation, AclResource } from '../../../security/rights.ts'
+import type { ApiHandler } from '../../dispatcher.ts'
+import type { RequestContext } from '../../handler.ts'
+import type { Services } from '../../services.ts'
+import { onShareGroupCoordinator } from '../share-groups/coordinator.ts'
+
+type Request = RequestOf<typeof commitLinkedOffsets>
+type Response = ResponseInputOf<typeof commitLinkedOffsets>
+type Asked = Request['offsets'][number]
+
+/** Of OffsetCommit: it names topics by id. */
+const COMMIT_VERSION = 10
+
+export class CommitLinkedOffsetsHandler implements ApiHandler<Request, Response> {
+  readonly notes = 'Needs Read on the group and on each topic.'
+  readonly #services: Services
+  readonly #catchUp: () => Promise<boolean>
+
+  constructor(services: Services, catchUp: () => Promise<boolean>) {
+    this.#services = services
+    this.#catchUp = catchUp
+  }
+
+  async handle(context: RequestContext, request: Request): Promise<Response> {
+    const { groupId, isShareGroup, offsets } = request
+    if (!this.#services.authorizer.allows(context, AclOperation.read, AclResource.group, groupId)) {
+      return this.failed(request, ErrorCode.GROUP_AUTHORIZATION_FAILED)
+    }
+    if (isShareGroup && shareGroupIdProblem(groupId) !== undefined)
+      return this.failed(request, ErrorCode.INVALID_GROUP_ID)
+    // Stale metadata would let a fenced link overwrite its successor's offsets.
+    if (!(await this.#catchUp())) return this.failed(request, ErrorCode.REQUEST_TIMED_OUT)
+    const errors = new Map<Asked, number>(offsets.map((one) => [one, this.check(context, one)]))
+    const valid = offsets.filter((one) => errors.get(one) === ErrorCode.NONE)
+    if (valid.length > 0) {
+      const outcomes = await (isShareGroup
+        ? this.#setStartOffsets(groupId, valid)
+        : this.#commit(context, groupId, valid))
+      for (const [i, one] of valid.entries()) errors.set(one, outcomes[i]!)
+    }
+    return { results: offsets.map((one) => ({ errorCode: errors.get(one)! })) }
+  }
+
+  failed({ offsets }: Request, errorCode: ErrorCode): Response {
+    return { results: offsets.map(() => ({ errorCode })) }
+  }
+
+  check(context: RequestContext, { topicId, partition, generation, offset }: Asked): ErrorCode {
+    const { authorizer, controller } = this.#services
+    const topic = controller.image.topicsById.get(topicId)
+    if (topic === undefined) return ErrorCode.FENCED_STATE_EPOCH
+    if (!authorizer.allows(context, AclOperation.read, AclResource.topic, topic.name))
+      return ErrorCode.TOPIC_AUTHORIZATION_FAILED
+    const link = controller.image.links.get(topicId)
+    if (link?.generation !== generation || link.phase !== LinkPhase.linked)
+      return ErrorCode.FENCED_STATE_EPOCH
+    return offset < 0 || topic.partitions[partition] === undefined
+      ? ErrorCode.INVALID_REQUEST
+      : ErrorCode.NONE
+  }
+
+  async #commit(
+    { clientHost }: RequestContext,
+    groupId: string,
+    offsets: readonly Asked[],
+  ): Promise<number[]> {
+    const topics = offsets.map(({ topicId, partition, offset, metadata }) => ({
+      name: '',
+      topicId,
+      partitions: [
+        {
+          partitionIndex: partition,
+          committedOffset: offset,
+          committedLeaderEpoch: -1,
+          committedMetadata: metadata,
+        },
+      ],
+    }))
+    const nonMember = { generationIdOrMemberEpoch: -1, memberId: '', groupInstanceId: null }
+    const response = await this.#services.groups.offsetCommit(
+      { ...nonMember, groupId, retentionTimeMs: -1, topics },
+      { clientId: '', clientHost, apiVersion: COMMIT_VERSION, isOfLink: true },
+    )
+    return response.topics.map(({ partitions }) => partitions[0]!.errorCode)
+  }
+
+  async #setStartOffsets(groupId: string, offsets: readonly Asked[]): Promise<number[]> {
+    const { topicsById } = this.#services.controller.image
+    const topics = Array.from(
+      Map.groupBy(offsets, ({ topicId }) => topicId),
+      ([topicId, some]) => ({
+        topicId,
+        topicName: topicsById.get(topicId)!.name,
+        startOffsets: new Map(some.map(({ partition, offset }) => [partition, offset])),
+      }),
+    )
+    const outcome = await onShareGroupCoordinator(this.#services, groupId, (host) =>
+      alterShareOffsets(host, groupId, topics, { isOfRestore: false }),
+    )
+    return offsets.map(
+      ({ topicId }) =>
+        (outcome instanceof GroupError ? outcome : outcome.get(topicId))?.errorCode ??
+        ErrorCode.NONE,
+    )
+  }
+}

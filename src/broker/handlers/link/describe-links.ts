@@ -1,0 +1,36 @@
+// DescribeLinks: the topics that are or were linked.
+
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
+import type { describeLinks } from '../../../protocol/messages/link.ts'
+import { quietly } from '../../../security/authorizer.ts'
+import { AclOperation, AclResource } from '../../../security/rights.ts'
+import type { ApiHandler } from '../../dispatcher.ts'
+import type { RequestContext } from '../../handler.ts'
+import type { Services } from '../../services.ts'
+
+type Request = RequestOf<typeof describeLinks>
+type Response = ResponseInputOf<typeof describeLinks>
+
+export function describeLinksHandler(
+  services: Services,
+  catchUp: () => Promise<boolean>,
+): ApiHandler<Request, Response> {
+  const failed = (_request: Request, errorCode: ErrorCode): Response => ({ errorCode, topics: [] })
+  return {
+    notes: 'A linearizable read of the topics that the client may describe.',
+    failed,
+    async handle(context: RequestContext, request) {
+      if (!(await catchUp())) return failed(request, ErrorCode.REQUEST_TIMED_OUT)
+      const { links, topicsById } = services.controller.image
+      const authorizer = quietly(services.authorizer)
+      const topics = [...links].flatMap(([topicId, link]) => {
+        const { name, partitions: all } = topicsById.get(topicId)!
+        if (!authorizer.allows(context, AclOperation.describe, AclResource.topic, name)) return []
+        const partitions = request.includePartitions ? [...link.partitions.values()] : []
+        return [{ ...link, name, topicId, partitionCount: all.length, partitions }]
+      })
+      return { errorCode: ErrorCode.NONE, topics }
+    },
+  }
+}

@@ -1,0 +1,184 @@
+// Decides AlterLinks. A topic is linked only from its creation on, and its phase only advances: linked, promoting, promoted.
+
+import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
+import {
+  isLocalConfig,
+  LinkPhase,
+  type PartitionLink,
+  SOURCE_EPOCHS_MAX,
+  STOP_REASON_LENGTH_MAX,
+  type TopicLink,
+} from '../base/topic-link.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import { LinkAction } from '../protocol/messages/link.ts'
+import type { Decision } from '../replicated/state-machine.ts'
+import { decideAlterConfigs } from './alter-configs.ts'
+import { type CommandResult, DONE, failed, type LinkChange, ResourceType } from './commands.ts'
+import { decideCreateTopics, type DecisionContext } from './create-topics.ts'
+import { decideCreatePartitions } from './delete-topics.ts'
+import { internalTopicSpec } from './internal-topics.ts'
+import { levelOf, type TopicImage } from './metadata-image.ts'
+import type { MetadataRecord } from './metadata-records.ts'
+import { applyRecord, type MetadataState } from './metadata-state.ts'
+import { inLinkRecords } from './records/topic-link.ts'
+
+type Context = DecisionContext & { readonly nowMs: number }
+type Decided = Decision<MetadataRecord, CommandResult>
+
+const CLUSTER_ID_LENGTH_MAX = 255
+const NONE_TWICE: ReadonlySet<string> = new Set()
+const UNCHANGED: Decided = { changes: [], response: DONE }
+
+export function decideAlterLinks(
+  state: MetadataState,
+  asked: readonly LinkChange[],
+  context: Context,
+): Decision<MetadataRecord, CommandResult[]> {
+  const changes: MetadataRecord[] = []
+  let after = state
+  const response = asked.map((change) => {
+    const decided = decideOne(after, change, context)
+    changes.push(...decided.changes)
+    after = decided.changes.reduce(applyRecord, after)
+    const { errorCode, errorMessage } = decided.response
+    return { errorCode, errorMessage }
+  })
+  return { changes, response }
+}
+
+function decideOne(state: MetadataState, change: LinkChange, context: Context): Decided {
+  if (levelOf(state) < Level.LINK) {
+    return refused(
+      'UNSUPPORTED_VERSION',
+      `A cluster link needs ${LEVEL_FEATURE} ${Level.LINK}: run "chronik cluster upgrade".`,
+    )
+  }
+  const { action, name, topicId, partitions } = change
+  if (action === LinkAction.create) return create(state, change, context)
+  const topic = state.topics.get(name)
+  const link = state.links.get(topicId)
+  if (topic?.id !== topicId || link === undefined) {
+    return refused('FENCED_STATE_EPOCH', `Topic '${name}' was deleted, or is not linked.`)
+  }
+  if (!partitions.every((partition) => isValid(partition, topic))) {
+    return refused('INVALID_REQUEST', `The state of a partition of '${name}' is out of bounds.`)
+  }
+  if (action === LinkAction.finishPromotion) return finishPromotion(topic, link, partitions)
+  const generation = link.generation + 1
+  if (action === LinkAction.beginPromotion) {
+    if (link.phase !== LinkPhase.linked) return UNCHANGED
+    return stored(topicId, { ...link, generation, phase: LinkPhase.promoting, leaseMs: 0 })
+  }
+  if (link.phase !== LinkPhase.linked || change.generation !== link.generation) {
+    return refused(
+      'FENCED_STATE_EPOCH',
+      `Topic '${name}' was promoted, or another link took it over.`,
+    )
+  }
+  const { sequence, leaseMs, lagMs } = change
+  const reportedAtMs = Math.floor(context.nowMs)
+  if (action === LinkAction.claim) {
+    return stored(topicId, { ...link, generation, sequence: 0, reportedAtMs, leaseMs })
+  }
+  // A request that timed out may arrive after its successor.
+  if (sequence < link.sequence) return refused('REQUEST_TIMED_OUT', 'A later request was applied.')
+  if (action === LinkAction.update) {
+    const { changes, response } = update(state, topic, change, context)
+    return { changes: [...changes, ...stored(topicId, { ...link, sequence }).changes], response }
+  }
+  if (action !== LinkAction.report) return refused('INVALID_REQUEST', `Unknown action ${action}.`)
+  const caughtUpAtMs = lagMs < 0 ? link.caughtUpAtMs : Math.max(0, reportedAtMs - lagMs)
+  return stored(topicId, { ...link, sequence, reportedAtMs, leaseMs, caughtUpAtMs }, partitions)
+}
+
+function create(state: MetadataState, change: LinkChange, context: Context): Decided {
+  const { name, replicationFactor, configs, sourceClusterId, sourceTopicId } = change
+  if (internalTopicSpec(name) !== undefined) {
+    return refused('INVALID_TOPIC_EXCEPTION', `Topic '${name}' is internal and can't be linked.`)
+  }
+  if (configs.some((config) => config.name === 'chronik.restoring')) {
+    return refused('INVALID_CONFIG', `Topic '${name}' can't be linked while it is being restored.`)
+  }
+  if (sourceClusterId === state.clusterId || sourceClusterId.length > CLUSTER_ID_LENGTH_MAX) {
+    return refused('INVALID_REQUEST', "The source's cluster id is too long, or is this cluster's.")
+  }
+  const topic = {
+    name,
+    numPartitions: change.partitionCount,
+    replicationFactor,
+    assignments: [],
+    configs,
+  }
+  const created = decideCreateTopics(state, [topic], NONE_TWICE, context)
+  const response = created.response[0]!
+  if (response.errorCode !== ErrorCode.NONE) return { changes: [], response }
+  const { changes } = stored(response.topicId, {
+    ...{ sourceClusterId, sourceTopicId, generation: 0, sequence: 0, phase: LinkPhase.linked },
+    ...{ reportedAtMs: Math.floor(context.nowMs), leaseMs: 0, caughtUpAtMs: -1 },
+  })
+  return { changes: [...created.changes, ...changes], response }
+}
+
+/** Partitions are added even if a config is refused, so that their records are still copied. */
+function update(
+  state: MetadataState,
+  { id, name, ...topic }: TopicImage,
+  change: LinkChange,
+  context: Context,
+): Decided {
+  // The ordinary rules apply, except the one that a linked topic can't be changed.
+  const unlinked = { ...state, links: state.links.without(id) }
+  const count = change.partitionCount
+  const growth = count > topic.partitions.length ? [{ name, count, assignments: null }] : []
+  const grown = decideCreatePartitions(unlinked, growth, NONE_TWICE, context)
+  const current = Array.from(topic.configs, ([key, value]) => ({ name: key, value }))
+  const configs = [
+    ...current.filter((config) => isLocalConfig(config.name)),
+    ...change.configs.filter((config) => !isLocalConfig(config.name)),
+  ]
+  const resource = { resourceType: ResourceType.topic, resourceName: name, configs }
+  const altered = decideAlterConfigs(unlinked, [resource], { ...context, twice: NONE_TWICE })
+  const results = [...grown.response, ...altered.response]
+  return {
+    changes: [...grown.changes, ...altered.changes],
+    response: results.find(({ errorCode }) => errorCode !== ErrorCode.NONE) ?? DONE,
+  }
+}
+
+function finishPromotion(
+  topic: TopicImage,
+  link: TopicLink,
+  ends: readonly PartitionLink[],
+): Decided {
+  if (link.phase === LinkPhase.promoted) return UNCHANGED
+  const isSealed =
+    link.phase === LinkPhase.promoting &&
+    topic.partitions.every(({ index }) => ends[index]?.index === index)
+  return isSealed
+    ? stored(topic.id, { ...link, phase: LinkPhase.promoted }, ends)
+    : refused('INVALID_REQUEST', `Not every partition of '${topic.name}' is sealed.`)
+}
+
+function isValid({ index, end, epochs, stopped }: PartitionLink, topic: TopicImage): boolean {
+  return (
+    topic.partitions[index] !== undefined &&
+    end >= 0 &&
+    epochs.length <= SOURCE_EPOCHS_MAX &&
+    (stopped?.length ?? 0) <= STOP_REASON_LENGTH_MAX
+  )
+}
+
+function stored(
+  topicId: string,
+  link: Omit<TopicLink, 'partitions'>,
+  changed: readonly PartitionLink[] = [],
+): Decided {
+  const changes = inLinkRecords(changed).map(
+    (partitions) => ({ ...link, type: 'topicLink', topicId, partitions }) as const,
+  )
+  return { changes, response: DONE }
+}
+
+function refused(...error: Parameters<typeof failed>): Decided {
+  return { changes: [], response: failed(...error) }
+}

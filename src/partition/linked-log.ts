@@ -1,0 +1,194 @@
+// A partition's part in a cluster link, on its leader (decision 0052): it appends the source's batches unchanged at their offsets, fences
+// earlier generations, and at promotion ends what the source's producers left behind.
+
+import { asOffset, type LeaderEpoch } from '../base/brand.ts'
+import { isLinked, linkedTopicMessage, LinkPhase, type TopicLink } from '../base/topic-link.ts'
+import type { Clock } from '../env/env.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import { BATCH_HEADER_BYTES, nextOffsetAt, batchBytesAt } from '../records/batch-header.ts'
+import { fillerBatch, isFillerAt } from '../records/filler.ts'
+import { buildMarker } from '../records/markers.ts'
+import { appendCopied, copiedBatchesProblem } from './append-restored.ts'
+import { barrierErrorCode, commitErrorCode } from './errors.ts'
+import type { ProduceRefused, ProduceTarget } from './produce.ts'
+
+export interface LinkedWrite {
+  readonly generation: number
+  /** Where `records` begin. They are left out if the log is already longer. */
+  readonly at: number
+  /** The source's log start offset, which this log follows as far as it reaches. */
+  readonly logStart: number
+  /** Taken over. Whole batches without gaps; null asks for the log end, and seals the log if the topic is being promoted. */
+  readonly records: Uint8Array | null
+}
+
+export interface LinkedResult {
+  readonly errorCode: ErrorCode
+  readonly errorMessage: string | null
+  readonly logStart: number
+  /** Committed. No earlier generation will append after it. */
+  readonly end: number
+  /** The number of open transactions that sealing has aborted. */
+  readonly aborted: number
+}
+
+interface LinkedLogOptions extends Pick<ProduceTarget, 'log' | 'producers' | 'traffic'> {
+  readonly topic: string
+  readonly index: number
+  readonly clock: Clock
+  /** From this node's current metadata. */
+  readonly link: () => TopicLink | undefined
+  readonly advanceLogStart: (to: number) => Promise<ErrorCode>
+}
+
+export class LinkedLog {
+  readonly #options: LinkedLogOptions
+  /** The leader epoch in which this node's metadata was last brought up to date. */
+  #syncedEpoch: LeaderEpoch | undefined
+
+  constructor(options: LinkedLogOptions) {
+    this.#options = options
+  }
+
+  get isLinked(): boolean {
+    return isLinked(this.#options.link())
+  }
+
+  /** Undefined: producers may write. */
+  refusal(records: Uint8Array | null): ProduceRefused | undefined {
+    const { link, log, producers, topic } = this.#options
+    if (!this.isLinked || log.role.kind !== 'leader') return undefined
+    const refused = { kind: 'refused', recordErrors: [] } as const
+    if (link()?.phase === LinkPhase.linked) {
+      return { ...refused, error: ErrorCode.POLICY_VIOLATION, message: linkedTopicMessage(topic) }
+    }
+    // Retriable, because the promotion may have finished without this node knowing yet.
+    const error = ErrorCode.NOT_ENOUGH_REPLICAS
+    if (records !== null && records.length >= BATCH_HEADER_BYTES)
+      producers.judge.refused(records, error)
+    const message = `topic ${topic} is being promoted; if "chronik link promote" or "chronik link failover" was interrupted, run it again`
+    return { ...refused, error, message }
+  }
+
+  /**
+   * To be called before the producer state decides anything. A producer of this cluster may have the id of a copied batch, and its own
+   * batches would be acknowledged as duplicates.
+   */
+  forgetCopiedProducers(): void {
+    const { link, index, log, producers } = this.#options
+    const state = link()
+    if (state?.phase !== LinkPhase.promoted || !producers.inStep) return
+    const end = state.partitions.get(index)?.end ?? 0
+    if (log.logEnd.offset >= end) producers.state.forgetBelow(end)
+  }
+
+  /** `catchUp` brings this node's metadata up to date, and is false if it could not. */
+  async write(
+    write: LinkedWrite,
+    catchUp: () => Promise<boolean>,
+    hasTimedOut: () => boolean,
+  ): Promise<LinkedResult> {
+    const { log, producers } = this.#options
+    const { epoch } = log.role
+    const unready = await this.#prepare(write, catchUp)
+    if (unready !== ErrorCode.NONE) return linkedFailure(unready)
+    if (hasTimedOut()) return linkedFailure(ErrorCode.REQUEST_TIMED_OUT)
+    if (
+      log.role.kind !== 'leader' ||
+      log.role.epoch !== epoch ||
+      log.handsOver ||
+      !producers.inStep
+    ) {
+      return linkedFailure(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    }
+    if (this.isFenced(write)) return linkedFailure(ErrorCode.FENCED_STATE_EPOCH)
+    const isSealing = this.#options.link()?.phase === LinkPhase.promoting
+    const aborted = isSealing ? producers.state.ledger.openCount : 0
+    const failure = isSealing ? this.seal() : this.#append(write)
+    if (failure !== undefined) return failure
+    const end = log.logEnd
+    let errorCode = commitErrorCode(await log.whenCommitted(end))
+    const logStart = Math.min(write.logStart, end.offset)
+    if (errorCode === ErrorCode.NONE && logStart > log.logStart) {
+      errorCode = await this.#options.advanceLogStart(logStart)
+    }
+    return { errorCode, errorMessage: null, logStart: log.logStart, end: end.offset, aborted }
+  }
+
+  isFenced({ generation, records }: LinkedWrite): boolean {
+    const link = this.#options.link()
+    if (link?.generation !== generation || link.phase === LinkPhase.promoted) return true
+    return link.phase === LinkPhase.promoting && records !== null
+  }
+
+  /** Aborts the open transactions, whose markers will never be copied. */
+  seal(): LinkedResult | undefined {
+    const { log, producers } = this.#options
+    const markers = this.#abortMarkers()
+    const failure = markers.length === 0 ? undefined : this.#appendBytes(Buffer.concat(markers))
+    if (failure === undefined) producers.state.forgetBelow(log.logEnd.offset)
+    return failure
+  }
+
+  async #prepare(write: LinkedWrite, catchUp: () => Promise<boolean>): Promise<ErrorCode> {
+    const { log, link, producers } = this.#options
+    const { kind, epoch } = log.role
+    if (kind !== 'leader') return ErrorCode.NOT_LEADER_OR_FOLLOWER
+    // Metadata that is older than the election could admit a generation that the previous leader had fenced.
+    if (this.#syncedEpoch !== epoch || write.generation > (link()?.generation ?? -1)) {
+      if (!(await catchUp())) return ErrorCode.REQUEST_TIMED_OUT
+      this.#syncedEpoch = epoch
+    }
+    if (!producers.inStep) await producers.settled()
+    // Without an append to commit, a replaced leader would report a stale log end (law R9).
+    const appends = write.records !== null && write.at === log.logEnd.offset
+    return appends ? ErrorCode.NONE : barrierErrorCode(await log.readBarrier())
+  }
+
+  #append({ records, at, logStart }: LinkedWrite): LinkedResult | undefined {
+    const end = this.#options.log.logEnd.offset
+    if (end < at)
+      return linkedFailure(ErrorCode.OFFSET_OUT_OF_RANGE, `the log ends at offset ${end}`)
+    if (records === null || end > at) return undefined
+    const problem = copiedBatchesProblem(records, at)
+    if (problem !== undefined) return linkedFailure(ErrorCode.INVALID_RECORD, problem)
+    return this.#appendBytes(this.withMissedMarkers(records, logStart))
+  }
+
+  /**
+   * Offsets that the source deleted before they were copied may have held the markers of transactions that are open here, and those would
+   * hold back the last stable offset for ever. They are aborted inside the gap, which the log start is about to pass.
+   */
+  withMissedMarkers(records: Uint8Array, logStart: number): Uint8Array {
+    const { logEnd, role } = this.#options.log
+    const gapEnd = nextOffsetAt(records, 0)
+    if (!isFillerAt(records, 0) || gapEnd > logStart) return records
+    const batches = this.#abortMarkers().slice(0, gapEnd - logEnd.offset)
+    if (batches.length === 0) return records
+    const next = asOffset(logEnd.offset + batches.length)
+    if (next < gapEnd) batches.push(fillerBatch(next, asOffset(gapEnd - 1), role.epoch))
+    return Buffer.concat([...batches, records.subarray(batchBytesAt(records, 0))])
+  }
+
+  #abortMarkers(): Uint8Array[] {
+    const { producers, clock } = this.#options
+    return Array.from(producers.state.ledger.allOpen(), ({ producerId, producerEpoch }) =>
+      buildMarker(
+        { producerId, producerEpoch, coordinatorEpoch: 0, committed: false },
+        clock.nowMs(),
+      ),
+    )
+  }
+
+  #appendBytes(batches: Uint8Array): LinkedResult | undefined {
+    const result = appendCopied(this.#options, batches)
+    return result.kind === 'refused' ? linkedFailure(result.error) : undefined
+  }
+}
+
+export function linkedFailure(
+  errorCode: ErrorCode,
+  errorMessage: string | null = null,
+): LinkedResult {
+  return { errorCode, errorMessage, logStart: -1, end: -1, aborted: 0 }
+}

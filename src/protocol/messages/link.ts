@@ -1,0 +1,153 @@
+// Chronik's own APIs for `chronik link` (decision 0052). Every write names a topic by id and carries the link's generation.
+
+import { api } from '../message.ts'
+import {
+  array,
+  bool,
+  field,
+  int8,
+  int16,
+  int32,
+  int64,
+  nullable,
+  records,
+  string,
+  struct,
+  uint32,
+  uuid,
+} from '../schema.ts'
+
+/** A `PartitionLink`. The metadata log stores it in this form too. */
+const partitionLink = struct([
+  field('index', int32),
+  field('end', int64),
+  field('sourceEnd', int64),
+  field('missed', int64),
+  field('mayLackTombstones', bool),
+  field('stopped', nullable(string)),
+  field('epochs', array(struct([field('epoch', int32), field('startOffset', int64)]))),
+  field(
+    'anchor',
+    nullable(struct([field('offset', int64), field('crc', uint32), field('recordCount', int32)])),
+  ),
+])
+
+/** A `TopicLink`. The metadata log stores it in this form too. */
+export const TOPIC_LINK_FIELDS = [
+  field('topicId', uuid),
+  field('sourceClusterId', string),
+  field('sourceTopicId', uuid),
+  field('generation', int32),
+  field('sequence', int64),
+  field('phase', int8),
+  field('reportedAtMs', int64),
+  field('leaseMs', int32),
+  field('caughtUpAtMs', int64),
+  field('partitions', array(partitionLink)),
+] as const
+
+const THROTTLE = field('throttleTimeMs', int32, { default: 0 })
+const ERROR = [field('errorCode', int16), field('errorMessage', nullable(string))] as const
+
+export const describeLinks = api({
+  name: 'DescribeLinks',
+  versions: [0, 0],
+  request: struct([field('includePartitions', bool)]),
+  response: struct([
+    THROTTLE,
+    field('errorCode', int16),
+    field(
+      'topics',
+      array(struct([field('name', string), field('partitionCount', int32), ...TOPIC_LINK_FIELDS])),
+    ),
+  ]),
+})
+
+export const LinkAction = {
+  /** Creates a linked topic that no process has claimed. */
+  create: 0,
+  /** Begins the generation after the given one. */
+  claim: 1,
+  /** Adds partitions and replaces the configs. */
+  update: 2,
+  report: 3,
+  /** Fences every generation. */
+  beginPromotion: 4,
+  /** Makes the topic writable. `partitions` has the end of each sealed log. */
+  finishPromotion: 5,
+} as const
+
+/** Each action reads only the fields that it needs. */
+const linkChange = struct([
+  field('action', int8),
+  field('name', string),
+  field('topicId', uuid),
+  field('generation', int32),
+  field('sequence', int64),
+  field('sourceClusterId', string),
+  field('sourceTopicId', uuid),
+  field('partitionCount', int32),
+  field('replicationFactor', int16),
+  field('configs', array(struct([field('name', string), field('value', string)]))),
+  field('leaseMs', int32),
+  /** A duration, so that the link's clock does not matter; -1: not known. */
+  field('lagMs', int64),
+  field('partitions', array(partitionLink)),
+])
+
+export const alterLinks = api({
+  name: 'AlterLinks',
+  versions: [0, 0],
+  request: struct([field('changes', array(linkChange))]),
+  /** In the order of the request, as in the APIs below. */
+  response: struct([THROTTLE, field('results', array(struct(ERROR)))]),
+})
+
+const FENCED_PARTITION = [
+  field('topicId', uuid),
+  field('partition', int32),
+  field('generation', int32),
+] as const
+
+export const writeLinked = api({
+  name: 'WriteLinked',
+  versions: [0, 0],
+  request: struct([
+    field(
+      'writes',
+      array(
+        struct([
+          ...FENCED_PARTITION,
+          field('at', int64),
+          field('logStart', int64),
+          field('records', nullable(records)),
+        ]),
+      ),
+    ),
+  ]),
+  response: struct([
+    THROTTLE,
+    field(
+      'results',
+      array(
+        struct([...ERROR, field('logStart', int64), field('end', int64), field('aborted', int32)]),
+      ),
+    ),
+  ]),
+})
+
+export const commitLinkedOffsets = api({
+  name: 'CommitLinkedOffsets',
+  versions: [0, 0],
+  request: struct([
+    field('groupId', string),
+    field('isShareGroup', bool),
+    field(
+      'offsets',
+      array(
+        struct([...FENCED_PARTITION, field('offset', int64), field('metadata', nullable(string))]),
+      ),
+    ),
+  ]),
+  response: struct([THROTTLE, field('results', array(struct([field('errorCode', int16)])))]),
+})
