@@ -27,6 +27,8 @@ export interface LinkOptions {
   /** Topics that the source calls internal are never offered. */
   readonly includesTopic: (name: string) => boolean
   readonly includesGroup: (groupId: string) => boolean
+  /** False: the source's groups are not even listed. Default: true. */
+  readonly copiesGroups?: boolean
   /** By name; a text says why the topic can't be linked. Topics that are left out are asked for again. */
   readonly planTopics: (
     topics: readonly TopicInfo[],
@@ -40,7 +42,7 @@ export interface LinkProgress {
   readonly copiedRecords: number
   /** The topics that this process copies, as of now. */
   readonly topics: readonly LinkedTopic[]
-  /** Chosen topics that are neither copied by this process nor promoted, with the reason. */
+  /** Chosen topics that this process does not copy, or whose partitions or configs it can't follow, with the reason. */
   readonly skippedTopics: ReadonlyMap<string, string>
   readonly promotedTopics: number
   /** The number of groups whose offsets are copied. */
@@ -74,6 +76,10 @@ export interface Promotion {
   /** With their last reports, which after a failover tell what may be missing. */
   readonly promoted: readonly LinkedTopic[]
   readonly alreadyPromoted: readonly LinkedTopic[]
+  /** Chosen topics of the source that were never linked. */
+  readonly notLinked: readonly string[]
+  /** What changed in the source between the last check and the promotion, and is therefore missing here. */
+  readonly late: readonly Obstacle[]
   /** Transactions that were open in the copy. */
   readonly aborted: readonly (TopicPartition & { readonly transactions: number })[]
   readonly groups: number

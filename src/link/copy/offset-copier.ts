@@ -1,0 +1,175 @@
+// Copies the committed offsets of consumer groups and the start offsets of share groups.
+
+import type { CommittedOfGroup } from '../../client/all-offsets.ts'
+import { KafkaError } from '../../client/client-error.ts'
+import { Coordinator } from '../../client/coordinator.ts'
+import { keyOf } from '../../client/partition-offsets.ts'
+import { findShareOffsets } from '../../client/share/admin-share-offsets.ts'
+import { ErrorCode, errorMessage, isRetriable } from '../../protocol/error-codes.ts'
+import { commitLinkedOffsets } from '../../protocol/messages/link.ts'
+import type { LinkOptions } from '../link-types.ts'
+import type { PartitionCopy } from './partition-copy.ts'
+
+const GROUPS_AT_ONCE = 16
+const OFFSETS_PER_REQUEST = 1_000
+/** Unchanged offsets are written again at this interval, so that they do not expire in the destination. */
+const REWRITE_MS = 600_000
+
+/** The errors of a group that has moved to the destination, whose own offsets count. */
+const MOVED: ReadonlyMap<number, string> = new Map([
+  [ErrorCode.UNKNOWN_MEMBER_ID, 'it has active members in the destination'],
+  [ErrorCode.NON_EMPTY_GROUP, 'it has active members in the destination'],
+  [ErrorCode.OFFSET_OUT_OF_RANGE, 'it has read further in the destination than in the source'],
+  [ErrorCode.GROUP_ID_NOT_FOUND, 'it is another type of group in the destination'],
+])
+
+interface CopiedOffset {
+  readonly copy: PartitionCopy
+  readonly offset: number
+  readonly metadata: string | null
+}
+
+interface GroupCopy {
+  readonly coordinator: Coordinator
+  /** What the destination is known to hold, and since when (monotonic). */
+  readonly written: WeakMap<PartitionCopy, CopiedOffset & { readonly atMs: number }>
+  /** Of the last round. */
+  errors: Set<number>
+}
+
+export class OffsetCopier {
+  readonly #options: LinkOptions
+  #groups = new Map<string, GroupCopy>()
+
+  constructor(options: LinkOptions) {
+    this.#options = options
+  }
+
+  /** Of the last round. `failed` are those of the skipped groups that have not moved to the destination. */
+  get outcome(): { copied: number; skipped: Map<string, string>; failed: Map<string, string> } {
+    const [skipped, failed] = [new Map<string, string>(), new Map<string, string>()]
+    for (const [groupId, { errors }] of this.#groups) {
+      for (const code of errors) {
+        skipped.set(groupId, MOVED.get(code) ?? errorMessage(code))
+        if (!MOVED.has(code)) failed.set(groupId, errorMessage(code))
+      }
+    }
+    return { copied: this.#groups.size - skipped.size, skipped, failed }
+  }
+
+  /** Writes the offsets that belong to these partitions. Throws KafkaError, RequestError. */
+  async copy(
+    committed: readonly CommittedOfGroup[],
+    partitions: readonly PartitionCopy[],
+  ): Promise<void> {
+    const { destination, includesGroup } = this.#options
+    const copies = new Map(partitions.map((copy) => [keyOf(copy), copy]))
+    const work = committed.flatMap((of) => {
+      const offsets = of.topics.flatMap(({ name: topic, partitions: some }) =>
+        some.flatMap(({ partition, offset, metadata }) => {
+          const copy = copies.get(keyOf({ topic, partition }))
+          return copy === undefined ? [] : [{ copy, offset: this.clamp(offset, copy), metadata }]
+        }),
+      )
+      if (offsets.length === 0 || !includesGroup(of.group)) return []
+      const group: GroupCopy = this.#groups.get(of.group) ?? {
+        coordinator: new Coordinator(destination, of.group),
+        written: new WeakMap(),
+        errors: new Set(),
+      }
+      return [{ of, group, offsets }]
+    })
+    this.#groups = new Map(work.map(({ of, group }) => [of.group, group]))
+    const pending = work.values()
+    const workers = Array.from({ length: GROUPS_AT_ONCE }, async () => {
+      for (const { of, group, offsets } of pending) await this.#copyGroup(of, group, offsets)
+    })
+    // No write of this round may overlap the next round's.
+    await Promise.allSettled(workers)
+    await Promise.all(workers)
+  }
+
+  /** An offset beyond the log end would make the group reset its position. */
+  clamp(offset: number, { queue }: PartitionCopy): number {
+    return Math.min(offset, queue.end)
+  }
+
+  async #copyGroup(
+    of: CommittedOfGroup,
+    group: GroupCopy,
+    offsets: readonly CopiedOffset[],
+  ): Promise<void> {
+    const atMs = this.#options.destination.env.clock.monotonicMs()
+    const errors = new Set<number>()
+    let due = offsets.filter(({ copy, offset, metadata }) => {
+      const written = group.written.get(copy)
+      return (
+        written?.offset !== offset ||
+        written.metadata !== metadata ||
+        atMs - written.atMs > REWRITE_MS
+      )
+    })
+    try {
+      if (of.isShareGroup && due.length > 0) {
+        const current = await this.#startOffsets(of.group)
+        due = due.filter((one) => {
+          const here = current.get(keyOf(one.copy)) ?? -1
+          const isAhead = here > one.offset && here !== group.written.get(one.copy)?.offset
+          if (isAhead) errors.add(ErrorCode.OFFSET_OUT_OF_RANGE)
+          if (here === one.offset) group.written.set(one.copy, { ...one, atMs })
+          return !isAhead && here !== one.offset
+        })
+      }
+      for (let from = 0; from < due.length; from += OFFSETS_PER_REQUEST) {
+        const some = due.slice(from, from + OFFSETS_PER_REQUEST)
+        for (const { copy } of some) group.written.delete(copy)
+        for (const [i, code] of (await this.#commit(of, group, some)).entries()) {
+          if (code === ErrorCode.NONE) group.written.set(some[i]!.copy, { ...some[i]!, atMs })
+          else if (code !== ErrorCode.FENCED_STATE_EPOCH) errors.add(code)
+        }
+      }
+    } catch (error) {
+      if (!(error instanceof KafkaError) || error.retriable) throw error
+      errors.add(error.code)
+    }
+    group.errors = errors
+  }
+
+  /** By `keyOf`. A share group does not record who set an offset, so the link compares before it writes. */
+  async #startOffsets(groupId: string): Promise<Map<string, number | null>> {
+    try {
+      const found = await findShareOffsets(this.#options.destination, groupId)
+      return new Map(found.map((one) => [keyOf(one), one.startOffset]))
+    } catch (error) {
+      if (error instanceof KafkaError && error.code === ErrorCode.GROUP_ID_NOT_FOUND)
+        return new Map()
+      throw error
+    }
+  }
+
+  /** Returns an error code for each offset. */
+  #commit(
+    { group: groupId, isShareGroup }: CommittedOfGroup,
+    { coordinator }: GroupCopy,
+    some: readonly CopiedOffset[],
+  ): Promise<number[]> {
+    const offsets = some.map(({ copy: { owner, partition }, offset, metadata }) => {
+      const { topicId, generation } = owner.link
+      return { topicId, generation, partition, offset, metadata }
+    })
+    return coordinator.call(
+      { timeoutMs: this.#options.destination.requestTimeoutMs },
+      async (connection) => {
+        const { results } = await connection.request(commitLinkedOffsets, () => ({
+          groupId,
+          isShareGroup,
+          offsets,
+        }))
+        const codes = results.map(({ errorCode }) => errorCode)
+        const transient = codes.find((code) => isRetriable(code))
+        if (transient !== undefined) throw new KafkaError(transient, `offsets of group ${groupId}`)
+        return codes
+      },
+    )
+  }
+}

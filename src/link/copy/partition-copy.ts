@@ -1,0 +1,156 @@
+// One partition under one generation of the link: what the reader fetches next, what the sender writes next, and how far the copy is.
+
+import type { Followed } from '../../backup/node-reader.ts'
+import type { PartitionLink } from '../../base/topic-link.ts'
+import type { FetchedPlace, FetchPlace } from '../../client/fetch-session.ts'
+import type { CutBatches } from '../../restore/batch-cut.ts'
+import type { Sendable } from '../../restore/record-sender.ts'
+import { SourceCursor } from './source-cursor.ts'
+import type { TopicCopy } from './topic-copy.ts'
+import { WriteQueue } from './write-queue.ts'
+
+/** Begins a stored reason that clears by itself. */
+const WAITING = 'waiting: '
+export const STOPPED_ADVICE =
+  'Nothing was deleted here. Keep the copy with "chronik link failover --topic", or delete the topic here to copy it again'
+const GOALS_MAX = 16
+
+export const isStoppedForGood = ({ stopped }: PartitionLink): boolean =>
+  stopped !== null && !stopped.startsWith(WAITING)
+
+/** Times are on the monotonic clock. */
+export class PartitionCopy implements Followed, Sendable {
+  readonly owner: TopicCopy
+  readonly topic: string
+  /** The source's. */
+  readonly topicId: string
+  readonly partition: number
+  readonly name: string
+  queue: WriteQueue
+  cursor: SourceCursor
+  /** The destination's leader has fenced earlier generations and reported its log end. */
+  isOpen = false
+  /** Why the source can't be read at the moment. */
+  waitingFor: string | undefined
+  /** When the source's log was last seen to continue the copy. */
+  confirmedMs = -Infinity
+  /** Everything that the source acknowledged before this time is committed in the destination. */
+  copiedUpToMs = -Infinity
+  /** Of the source, as last confirmed. */
+  sourceLogStart = 0
+  #logStart = 0
+  readonly #before: PartitionLink
+  #stopped: string | null
+  #mayLackTombstones: boolean
+  /** High watermarks that the copy has not reached, with the times at which they were current. */
+  #goals: { readonly offset: number; readonly atMs: number }[] = []
+  #failingSinceMs: number | undefined
+
+  constructor(owner: TopicCopy, before: PartitionLink) {
+    this.owner = owner
+    this.topic = owner.link.name
+    this.topicId = owner.sourceTopicId
+    this.partition = before.index
+    this.name = `${this.topic}-${this.partition}`
+    this.#before = before
+    this.#stopped = isStoppedForGood(before) ? before.stopped : null
+    this.#mayLackTombstones = before.mayLackTombstones
+    this.queue = new WriteQueue(before.end, before)
+    this.cursor = new SourceCursor(this.queue)
+  }
+
+  get isStopped(): boolean {
+    return this.#stopped !== null
+  }
+
+  /** A stopped partition still writes what it has read. */
+  get isReady(): boolean {
+    if (this.owner.isDropped) return false
+    return (
+      !this.isOpen ||
+      this.queue.isReady ||
+      this.#logStart < Math.min(this.sourceLogStart, this.queue.end)
+    )
+  }
+
+  get state(): PartitionLink {
+    const stopped =
+      this.#stopped ?? (this.waitingFor === undefined ? null : WAITING + this.waitingFor)
+    if (!this.isOpen) return { ...this.#before, stopped }
+    const { end, epochsToStore: epochs, anchor } = this.queue
+    const isKnown = this.confirmedMs > -Infinity
+    return {
+      ...{ index: this.partition, end, stopped, epochs, anchor },
+      sourceEnd: isKnown ? Math.max(end, this.cursor.highWatermark) : this.#before.sourceEnd,
+      missed: this.#before.missed + this.cursor.missed,
+      mayLackTombstones: this.#mayLackTombstones,
+    }
+  }
+
+  open(end: number): void {
+    this.queue = new WriteQueue(end, this.#before)
+    this.cursor = new SourceCursor(this.queue)
+    this.isOpen = true
+  }
+
+  stop(reason: string): void {
+    this.#stopped ??= `${reason}. ${STOPPED_ADVICE}`
+  }
+
+  place(leaderEpoch: number): FetchPlace {
+    const { topic, topicId, partition } = this
+    const { offset, lastEpoch } = this.cursor.position
+    return { topic, topicId, partition, offset, lastEpoch, leaderEpoch }
+  }
+
+  /** Throws BadBatchError. */
+  take(fetched: FetchedPlace, askedMs: number): void {
+    const { cursor, owner } = this
+    const nowMs = owner.clock.monotonicMs()
+    const { compacted } = cursor
+    this.#failingSinceMs = undefined
+    const isConfirmed = cursor.take(fetched, nowMs)
+    const behindMs = nowMs - Math.max(this.copiedUpToMs, owner.behindSinceMs)
+    this.#mayLackTombstones ||= cursor.compacted > compacted && behindMs > owner.deleteRetentionMs
+    if (isConfirmed && cursor.problem === undefined) this.#confirm(askedMs)
+  }
+
+  caughtUp(askedMs: number): void {
+    if (this.cursor.idle(this.owner.clock.monotonicMs())) this.#confirm(askedMs)
+  }
+
+  failed(nowMs: number): number {
+    this.cursor.interrupt()
+    return nowMs - (this.#failingSinceMs ??= nowMs)
+  }
+
+  cut(bytesMax: number): CutBatches {
+    return this.isOpen ? this.queue.cut(bytesMax) : { from: 0, to: 0, parts: [] }
+  }
+
+  /** The destination's log has these bounds. Returns what has left the queue. */
+  commit(log: { readonly logStart: number; readonly end: number }): {
+    bytes: number
+    records: number
+  } {
+    const done = this.queue.commit(log.end)
+    this.#logStart = log.logStart
+    this.#passGoals()
+    return done
+  }
+
+  #confirm(askedMs: number): void {
+    this.waitingFor = undefined
+    this.sourceLogStart = this.cursor.logStart
+    this.confirmedMs = Math.max(this.confirmedMs, askedMs)
+    if (this.#goals.length === GOALS_MAX) this.#goals.pop()
+    this.#goals.push({ offset: this.cursor.highWatermark, atMs: askedMs })
+    this.#passGoals()
+  }
+
+  #passGoals(): void {
+    while ((this.#goals[0]?.offset ?? Infinity) <= this.queue.end) {
+      this.copiedUpToMs = Math.max(this.copiedUpToMs, this.#goals.shift()!.atMs)
+    }
+  }
+}

@@ -1,0 +1,79 @@
+// Checks the batches of a fetch response before they are copied.
+
+import { crc32c } from '../../base/crc32c.ts'
+import type { BatchAnchor } from '../../base/topic-link.ts'
+import * as header from '../../records/batch-header.ts'
+import { isFillerAt } from '../../records/filler.ts'
+import { BadBatchError } from '../../records/read.ts'
+
+/** Consecutive batches of one leader epoch of the source. */
+export interface BatchRun {
+  readonly epoch: number
+  /** Exclusive. */
+  readonly to: number
+  readonly bytes: Uint8Array
+  readonly records: number
+  /** The last batch that has records. */
+  readonly anchor: BatchAnchor | null
+}
+
+export interface ScannedBatches {
+  readonly runs: readonly BatchRun[]
+  /** Why the batch after the runs can't be copied. */
+  readonly problem?: string | undefined
+}
+
+/** `end`: everything below it was read before. A truncated last batch is left out. Throws BadBatchError. */
+export function scanBatches(bytes: Uint8Array, end: number): ScannedBatches {
+  const runs: { -readonly [K in keyof BatchRun]: BatchRun[K] }[] = []
+  let runAt = 0
+  for (let at = 0, next = end; at + header.MAGIC_AT < bytes.length;) {
+    const offset = header.baseOffsetAt(bytes, at)
+    const magic = header.magicAt(bytes, at)
+    if (magic !== header.MAGIC_V2) {
+      return {
+        runs,
+        problem: `offset ${offset} has record format v${magic}, but only v2 (Kafka 0.11 and later) can be linked`,
+      }
+    }
+    const length = header.wholeBatchBytesAt(bytes, at)
+    if (length === undefined) break
+    const crc = header.crcAt(bytes, at)
+    if (crc32c(bytes.subarray(at + header.ATTRIBUTES_AT, at + length)) !== crc) {
+      throw new BadBatchError(`the batch at offset ${offset} has a wrong CRC`)
+    }
+    // Compaction in a Chronik source may merge fillers across the read position.
+    if (offset < next && !isFillerAt(bytes, at)) {
+      return {
+        runs,
+        problem: `the source has diverged: the copy ends at offset ${next}, inside one of its batches`,
+      }
+    }
+    next = Math.max(next, header.nextOffsetAt(bytes, at))
+    const epoch = header.leaderEpochAt(bytes, at)
+    if (runs.at(-1)?.epoch !== epoch) {
+      runs.push({ epoch, to: next, bytes, records: 0, anchor: null })
+      runAt = at
+    }
+    const run = runs.at(-1)!
+    const recordCount = header.recordCountAt(bytes, at)
+    if (recordCount > 0) run.anchor = { offset, crc, recordCount }
+    at += length
+    run.records += recordCount
+    run.to = next
+    run.bytes = bytes.subarray(runAt, at)
+  }
+  return { runs }
+}
+
+/** Whether the first batch that a fetch at the anchor's offset returned is the anchor, or what compaction may have left of it. */
+export function matchesAnchor(bytes: Uint8Array, anchor: BatchAnchor): boolean {
+  const offset = header.baseOffsetAt(bytes, 0)
+  if (offset > anchor.offset || isFillerAt(bytes, 0)) return true
+  if (offset < anchor.offset) return false
+  if (header.crcAt(bytes, 0) === anchor.crc) return true
+  const recordCount = header.recordCountAt(bytes, 0)
+  const hasHorizon = (header.attributesAt(bytes, 0) & header.DELETE_HORIZON_BIT) !== 0
+  const hasLostRecords = recordCount <= header.lastOffsetDeltaAt(bytes, 0)
+  return recordCount <= anchor.recordCount && (hasHorizon || hasLostRecords)
+}

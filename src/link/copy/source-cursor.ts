@@ -1,0 +1,150 @@
+// The read position in one partition of the source. It fills the write queue for as long as the source's log continues the copy.
+//
+// The leader reports a truncation, because each fetch names the last epoch (KIP-320). A topic that was re-created can't be told by its
+// epochs, and old brokers fetch by name. So after every interruption the cursor first fetches a batch that it has copied, and compares it.
+
+import type { BatchAnchor } from '../../base/topic-link.ts'
+import type { FetchedPlace, FetchPlace } from '../../client/fetch-session.ts'
+import { BATCH_HEADER_BYTES } from '../../records/batch-header.ts'
+import { matchesAnchor, scanBatches } from './source-batches.ts'
+import type { WriteQueue } from './write-queue.ts'
+
+/** A pause between two responses that counts as an interruption. */
+const PAUSE_MS = 5_000
+/** For this long, a leader whose epoch is below the copy's is taken for one that was replaced. */
+const STALE_LEADER_MS = 20_000
+const NO_BYTES = new Uint8Array(0)
+
+/** Times are on the monotonic clock. */
+export class SourceCursor {
+  /** Why the source can't be followed any further. */
+  problem: string | undefined
+  /** Offsets that the source deleted before they were read. */
+  missed = 0
+  /** Offsets whose records the source compacted away before they were read. */
+  compacted = 0
+  highWatermark = -1
+  logStart = 0
+  readonly #queue: WriteQueue
+  /** The batch that is being fetched for comparison. */
+  #verifying: BatchAnchor | null
+  /** The source's log start offset, while that lies beyond the copy. */
+  #skipTo: number | undefined
+  #heardMs = Infinity
+  #staleSinceMs: number | undefined
+
+  constructor(queue: WriteQueue) {
+    this.#queue = queue
+    this.#verifying = queue.anchor
+  }
+
+  get position(): Pick<FetchPlace, 'offset' | 'lastEpoch'> {
+    const offset = this.#verifying?.offset ?? this.#skipTo
+    if (offset !== undefined) return { offset, lastEpoch: -1 }
+    return { offset: this.#queue.next, lastEpoch: this.#queue.lastEpoch }
+  }
+
+  interrupt(): void {
+    this.#heardMs = -Infinity
+  }
+
+  /** A fetch returned no news. True if that confirms `highWatermark` and `logStart` as those of the copied log. */
+  idle(nowMs: number): boolean {
+    if (nowMs - this.#heardMs <= PAUSE_MS) this.#heardMs = nowMs
+    return this.#verifying === null && this.#skipTo === undefined && this.highWatermark >= 0
+  }
+
+  /** Returns as `idle` does. Throws BadBatchError. */
+  take(fetched: FetchedPlace, nowMs: number): boolean {
+    if (fetched.isOther) {
+      const from = Math.min(fetched.divergesAt ?? Infinity, this.#queue.next)
+      this.diverge(
+        `the source has lost or replaced records that were copied, from offset ${from} or earlier up to offset ${this.#queue.next - 1}`,
+      )
+      return false
+    }
+    this.highWatermark = fetched.highWatermark
+    this.logStart = fetched.logStart
+    if (this.#verifying !== null) {
+      this.verify(fetched, this.#verifying)
+      return false
+    }
+    if (
+      nowMs - this.#heardMs > PAUSE_MS &&
+      (this.#queue.anchor?.offset ?? -1) >= fetched.logStart
+    ) {
+      this.#verifying = this.#queue.anchor
+      return false
+    }
+    this.#heardMs = nowMs
+    this.#staleSinceMs = undefined
+    return this.#enqueue(fetched)
+  }
+
+  /** False: the leader may be stale, so another one should be looked for. */
+  outOfRange(
+    leader: { readonly logStart: number; readonly epoch: number },
+    nowMs: number,
+  ): boolean {
+    const { next, lastEpoch } = this.#queue
+    const isStale = leader.epoch >= 0 && leader.epoch < lastEpoch
+    if (isStale && nowMs - (this.#staleSinceMs ??= nowMs) < STALE_LEADER_MS) return false
+    if (!isStale && leader.logStart > this.position.offset) {
+      this.#endVerification()
+      if (leader.logStart > next) this.#skipTo = leader.logStart
+    } else if (this.#skipTo === undefined) {
+      this.diverge(
+        `the source's log no longer reaches offset ${next}, where the copy ends: it was truncated, or the topic was re-created`,
+      )
+    } else this.#skipTo = undefined
+    return true
+  }
+
+  diverge(problem: string): void {
+    this.problem = problem
+  }
+
+  verify({ bytes, highWatermark }: FetchedPlace, anchor: BatchAnchor): void {
+    if (bytes.length < BATCH_HEADER_BYTES) {
+      // Otherwise the response had no room for this partition. A log that is too short fails the next fetch.
+      if (highWatermark <= anchor.offset) this.#endVerification()
+    } else if (matchesAnchor(bytes, anchor)) this.#endVerification()
+    else {
+      this.diverge(
+        `the source has other records at offset ${anchor.offset} than the copy: it lost records, or the topic was re-created`,
+      )
+    }
+  }
+
+  #endVerification(): void {
+    this.#verifying = null
+    // A rate limit may delay the next fetch, which must not start another verification.
+    this.#heardMs = Infinity
+  }
+
+  #enqueue({ bytes, logStart, highWatermark }: FetchedPlace): boolean {
+    const queue = this.#queue
+    const { next } = queue
+    const skipTo = this.#skipTo
+    // Kafka's replicas apply retention independently, so a new leader may still have the skipped records.
+    if (skipTo !== undefined && logStart < skipTo) {
+      this.#skipTo = undefined
+      return false
+    }
+    const { runs, problem } = scanBatches(bytes, next)
+    this.problem = problem
+    for (const run of runs) queue.push(run)
+    // A log start may lie inside a batch, so it ends the gap only if the log is empty.
+    if (runs.length === 0 && skipTo === highWatermark) {
+      queue.push({ epoch: -1, to: highWatermark, bytes: NO_BYTES, records: 0, anchor: null })
+    }
+    if (queue.next === next) return skipTo === undefined
+    if (next > 0) {
+      const absent = queue.next - next - runs.reduce((sum, { records }) => sum + records, 0)
+      if (skipTo === undefined) this.compacted += absent
+      else this.missed += Math.min(absent, skipTo - next)
+    }
+    this.#skipTo = undefined
+    return true
+  }
+}

@@ -1,0 +1,98 @@
+// Stores the progress and the plans of the claimed topics in the destination's metadata, one request at a time.
+
+import type { KafkaError } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { LinkAction } from '../../protocol/messages/link.ts'
+import { alterLinks, type AskedChange } from '../link-state.ts'
+import type { PartitionCopy } from './partition-copy.ts'
+import type { RecordCopier } from './record-copier.ts'
+import type { TopicCopy } from './topic-copy.ts'
+
+const INTERVAL_MS_MIN = 1_000
+/** Keeps the reports below about 50 KB/s of the metadata log. */
+const INTERVAL_MS_PER_PARTITION = 3
+const LEASE_GRACE_MS = 10_000
+
+export class StateWriter {
+  readonly #destination: Cluster
+  readonly #copier: RecordCopier
+  /** As JSON: what the destination is known to hold. */
+  readonly #stored = new WeakMap<PartitionCopy, string>()
+  #last: Promise<unknown> = Promise.resolve()
+
+  constructor(destination: Cluster, copier: RecordCopier) {
+    this.#destination = destination
+    this.#copier = copier
+  }
+
+  get intervalMs(): number {
+    return Math.max(INTERVAL_MS_MIN, INTERVAL_MS_PER_PARTITION * this.#copier.partitions.length)
+  }
+
+  get leaseMs(): number {
+    return 2 * this.intervalMs + LEASE_GRACE_MS
+  }
+
+  /** A lease of 0 releases the topics. */
+  report(leaseMs = this.leaseMs): Promise<void> {
+    return this.#inTurn(async () => {
+      const topics = [...this.#copier.topics.values()]
+      const reports = topics.map(({ partitions }) =>
+        partitions.map((partition) => {
+          const { state } = partition
+          const text = JSON.stringify(state)
+          const isChanged = this.#stored.get(partition) !== text
+          // A request that fails may still be applied.
+          if (isChanged) this.#stored.delete(partition)
+          return { partition, state, text, isChanged, queue: partition.queue }
+        }),
+      )
+      const refusals = await this.#send(topics, (topic, i) => ({
+        ...{ ...topic.nextChange(LinkAction.report), leaseMs, lagMs: topic.lagMs },
+        partitions: reports[i]!.filter(({ isChanged }) => isChanged).map(({ state }) => state),
+      }))
+      const [refusal] = refusals.values()
+      if (refusal !== undefined) throw refusal
+      for (const { partition, state, text, queue } of reports.flat()) {
+        if (partition.owner.isDropped) continue
+        this.#stored.set(partition, text)
+        queue.markStored(state.epochs)
+        this.#copier.wake(partition)
+      }
+    })
+  }
+
+  /** Returns the refusals by topic name. */
+  update(
+    updates: ReadonlyMap<TopicCopy, Pick<AskedChange, 'partitionCount' | 'configs'>>,
+  ): Promise<Map<string, KafkaError>> {
+    return this.#inTurn(() =>
+      this.#send([...updates.keys()], (topic) => ({
+        ...topic.nextChange(LinkAction.update),
+        ...updates.get(topic),
+      })),
+    )
+  }
+
+  /** Drops the topics that are fenced, and returns the other refusals. */
+  async #send(
+    topics: readonly TopicCopy[],
+    changeOf: (topic: TopicCopy, index: number) => AskedChange,
+  ): Promise<Map<string, KafkaError>> {
+    const refusals = await alterLinks(this.#destination, topics.map(changeOf))
+    for (const topic of topics) {
+      if (refusals.get(topic.link.name)?.code !== ErrorCode.FENCED_STATE_EPOCH) continue
+      refusals.delete(topic.link.name)
+      this.#copier.drop(topic)
+    }
+    return refusals
+  }
+
+  /** The controller refuses a change that a later one has overtaken. */
+  #inTurn<T>(action: () => Promise<T>): Promise<T> {
+    const result = this.#last.then(action, action)
+    this.#last = result
+    return result
+  }
+}

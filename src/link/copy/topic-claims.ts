@@ -1,0 +1,31 @@
+// Decides which topics this process copies. A new process takes its topics over at once. If it then loses one, it stands by until the
+// other process releases the topic or stops reporting, so two links never keep fencing each other.
+
+import type { Clock } from '../../env/env.ts'
+import type { LinkedTopic } from '../link-types.ts'
+
+export class TopicClaims {
+  readonly #clock: Clock
+  /** By topic id, the topics that this process has held: their last report, and when it was first seen (monotonic). */
+  readonly #seen = new Map<string, { readonly report: string; readonly sinceMs: number }>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** For a topic that this process does not hold. */
+  isDue(link: LinkedTopic): boolean {
+    const seen = this.#seen.get(link.topicId)
+    if (seen === undefined || link.leaseMs === 0) return true
+    if (seen.report === reportOf(link))
+      return this.#clock.monotonicMs() - seen.sinceMs > link.leaseMs
+    this.note(link)
+    return false
+  }
+
+  note(link: LinkedTopic): void {
+    this.#seen.set(link.topicId, { report: reportOf(link), sinceMs: this.#clock.monotonicMs() })
+  }
+}
+
+const reportOf = ({ generation, sequence }: LinkedTopic): string => `${generation} ${sequence}`

@@ -1,0 +1,81 @@
+// One topic under the generation that this process has claimed.
+
+import { unreportedPartition } from '../../base/topic-link.ts'
+import type { Clock } from '../../env/env.ts'
+import type { AskedChange } from '../link-state.ts'
+import type { LinkedTopic, TopicPlan } from '../link-types.ts'
+import { PartitionCopy } from './partition-copy.ts'
+
+/** Kafka's default of `delete.retention.ms`. */
+const DELETE_RETENTION_MS = 86_400_000
+
+export class TopicCopy {
+  /** As it was right after the claim. */
+  readonly link: LinkedTopic
+  /** Differs from the stored one if the source has got topic ids since. */
+  readonly sourceTopicId: string
+  readonly clock: Clock
+  /** Monotonic: since when records may have waited for this process. */
+  readonly behindSinceMs: number
+  readonly partitions: PartitionCopy[] = []
+  /** The last one that the destination accepted. */
+  plan: TopicPlan | undefined
+  /** The source has partitions that the destination lacks. */
+  lacksPartitions = false
+  /** The generation is over. */
+  isDropped = false
+  #sequence = 0
+  #copiedUpToMs = -Infinity
+
+  constructor(link: LinkedTopic, sourceTopicId: string, clock: Clock) {
+    this.link = link
+    this.sourceTopicId = sourceTopicId
+    this.clock = clock
+    const behindMs = link.caughtUpAtMs < 0 ? 0 : link.reportedAtMs - link.caughtUpAtMs
+    this.behindSinceMs = clock.monotonicMs() - behindMs
+  }
+
+  get deleteRetentionMs(): number {
+    return Number(this.plan?.configs['delete.retention.ms'] ?? DELETE_RETENTION_MS)
+  }
+
+  /** The lag of the slowest partition that has not stopped; -1: this process has not caught up yet. */
+  get lagMs(): number {
+    const running = this.partitions.filter(({ isStopped }) => !isStopped)
+    if (running.length > 0 && !this.lacksPartitions) {
+      const upToMs = running.reduce((min, one) => Math.min(min, one.copiedUpToMs), Infinity)
+      this.#copiedUpToMs = Math.max(this.#copiedUpToMs, upToMs)
+    }
+    return this.#copiedUpToMs === -Infinity
+      ? -1
+      : Math.ceil(this.clock.monotonicMs() - this.#copiedUpToMs)
+  }
+
+  /** What a report would store now. */
+  get state(): LinkedTopic {
+    const { link, lagMs, partitions } = this
+    const reportedAtMs = this.clock.nowMs()
+    return {
+      ...{ ...link, reportedAtMs, partitionCount: partitions.length },
+      caughtUpAtMs: lagMs < 0 ? link.caughtUpAtMs : reportedAtMs - lagMs,
+      partitions: new Map(partitions.map(({ state }) => [state.index, state])),
+    }
+  }
+
+  /** Returns the new partitions. */
+  growTo(count: number): PartitionCopy[] {
+    const from = this.partitions.length
+    for (let index = from; index < count; index++) {
+      this.partitions.push(
+        new PartitionCopy(this, this.link.partitions.get(index) ?? unreportedPartition(index)),
+      )
+    }
+    return this.partitions.slice(from)
+  }
+
+  /** The fields that fence and order this generation's next change. */
+  nextChange(action: number): AskedChange {
+    const { name, topicId, generation } = this.link
+    return { action, name, topicId, generation, sequence: ++this.#sequence }
+  }
+}

@@ -1,0 +1,250 @@
+// Keeps the destination's topics in line with the source's: creates and claims them, follows their partitions and configs, and notices
+// when one is deleted or re-created. It never deletes anything.
+
+import { LinkPhase } from '../../base/topic-link.ts'
+import type { TopicInfo } from '../../client/cluster.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { LinkAction } from '../../protocol/messages/link.ts'
+import { ZERO_UUID } from '../../protocol/schema.ts'
+import { alterLinks, describeLinks } from '../link-state.ts'
+import { type LinkedTopic, LinkError, type LinkOptions, type TopicPlan } from '../link-types.ts'
+import type { RecordCopier } from './record-copier.ts'
+import {
+  isSameTopic,
+  readSourceTopics,
+  type SourceTopics,
+  TOPIC_MISSING,
+  TOPIC_RECREATED,
+} from './source-topics.ts'
+import type { StateWriter } from './state-writer.ts'
+import { TopicClaims } from './topic-claims.ts'
+import { TopicCopy } from './topic-copy.ts'
+
+const PLAN_INTERVAL_MS = 10_000
+/** One broker's metadata may be stale, so a topic counts as gone after this many rounds in a row. */
+const GONE_ROUNDS = 3
+const EXISTS =
+  'a topic with this name exists in the destination and is not linked: delete it there, or exclude it'
+
+export interface DiscoveryOptions extends LinkOptions {
+  /** For a promotion: no topic is created, and a topic that another process takes is taken back. */
+  readonly isDraining?: boolean
+}
+
+type Planned = readonly (readonly [TopicInfo, TopicPlan])[]
+
+export class TopicDiscovery {
+  /** By topic name: why it is not copied, or why its partitions or configs are not. */
+  readonly problems = new Map<string, string>()
+  /** Names. Such a topic is not linked again by this process if it is deleted in the destination. */
+  readonly promoted = new Set<string>()
+  readonly #options: DiscoveryOptions
+  readonly #copier: RecordCopier
+  readonly #writer: StateWriter
+  readonly #claims: TopicClaims
+  readonly #goneRounds = new WeakMap<TopicCopy, number>()
+  #clusterId: string | undefined
+  #plannedMs = -Infinity
+
+  constructor(options: DiscoveryOptions, copier: RecordCopier, writer: StateWriter) {
+    this.#options = options
+    this.#copier = copier
+    this.#writer = writer
+    this.#claims = new TopicClaims(options.source.env.clock)
+  }
+
+  /** One round. Throws LinkError, KafkaError, RequestError. */
+  async reconcile(): Promise<void> {
+    let links = await this.#readLinks()
+    const source = await this.#readSource()
+    for (const name of this.problems.keys())
+      if (!source.topics.has(name)) this.problems.delete(name)
+    for (const topic of this.#copier.topics.values())
+      this.checkIdentity(topic, source.topics.get(topic.link.name))
+    const planned = await this.#plan(source, links)
+    const added = planned.filter(([{ name }]) => !links.has(name))
+    if (added.length > 0) {
+      await this.#create(added, source.clusterId)
+      links = await this.#readLinks()
+    }
+    await this.#claim(source, links)
+    await this.#update(planned)
+  }
+
+  checkIdentity(topic: TopicCopy, info: TopicInfo | undefined): void {
+    const isSame = info?.topicId === topic.sourceTopicId
+    const rounds = isSame ? 0 : 1 + (this.#goneRounds.get(topic) ?? 0)
+    this.#goneRounds.set(topic, rounds)
+    topic.lacksPartitions = isSame && info.partitions.length > topic.partitions.length
+    if (rounds < GONE_ROUNDS) return
+    const hasId = topic.sourceTopicId !== ZERO_UUID
+    if (info === undefined && hasId) return this.#copier.waitFor(topic.link.name, TOPIC_MISSING)
+    // The source has got topic ids, which the next generation uses.
+    if (info !== undefined && !hasId) return this.#copier.drop(topic)
+    for (const partition of topic.partitions)
+      this.#copier.stop(partition, hasId ? TOPIC_RECREATED : TOPIC_MISSING)
+  }
+
+  async #readSource(): Promise<SourceTopics> {
+    const source = await readSourceTopics(this.#options, this.#clusterId)
+    if (
+      this.#clusterId === undefined &&
+      (await this.#options.destination.refresh([])).clusterId === source.clusterId
+    ) {
+      throw new LinkError(
+        `the source and the destination are the same cluster (${source.clusterId})`,
+      )
+    }
+    this.#clusterId = source.clusterId
+    return source
+  }
+
+  /** Also drops the topics that this process has lost, and starts to copy added partitions. */
+  async #readLinks(includePartitions = false): Promise<ReadonlyMap<string, LinkedTopic>> {
+    const { destination, includesTopic } = this.#options
+    const all = await describeLinks(destination, { includePartitions })
+    const links = new Map(
+      all.filter(({ name }) => includesTopic(name)).map((link) => [link.name, link]),
+    )
+    for (const [name, topic] of this.#copier.topics) {
+      const link = links.get(name)
+      const isHeld =
+        link?.topicId === topic.link.topicId && link.generation === topic.link.generation
+      if (isHeld) this.#copier.copy(topic, link.partitionCount)
+      else this.#copier.drop(topic)
+    }
+    for (const { name, phase } of links.values()) {
+      if (phase === LinkPhase.linked) continue
+      this.promoted.add(name)
+      this.problems.delete(name)
+    }
+    return links
+  }
+
+  async #plan(source: SourceTopics, links: ReadonlyMap<string, LinkedTopic>): Promise<Planned> {
+    const nowMs = this.#options.source.env.clock.monotonicMs()
+    const isDue = nowMs - this.#plannedMs >= PLAN_INTERVAL_MS
+    const wanted = [...source.topics.values()].filter((info) => {
+      const { name } = info
+      const link = links.get(name)
+      const isEligible =
+        link === undefined
+          ? this.#options.isDraining !== true && !this.promoted.has(name)
+          : link.phase === LinkPhase.linked && isSameTopic(link.sourceTopicId, info)
+      const topic = this.#copier.topics.get(name)
+      const isNews = topic?.plan === undefined || topic.lacksPartitions
+      return isEligible && (isDue || (isNews && !this.problems.has(name)))
+    })
+    if (wanted.length === 0) return []
+    const plans = await this.#options.planTopics(wanted)
+    // Configs are read by name, and those of a re-created topic must not reach the copy of the old one.
+    const after = await this.#readSource()
+    if (isDue) this.#plannedMs = nowMs
+    return wanted.flatMap((info) => {
+      const plan = plans.get(info.name)
+      if (typeof plan === 'string') this.#report(info.name, plan)
+      const isSame = after.topics.get(info.name)?.topicId === info.topicId
+      return typeof plan === 'object' && isSame ? [[info, plan] as const] : []
+    })
+  }
+
+  async #create(planned: Planned, sourceClusterId: string): Promise<void> {
+    const changes = planned.map(([info, plan]) => ({
+      ...{
+        action: LinkAction.create,
+        name: info.name,
+        sourceClusterId,
+        sourceTopicId: info.topicId,
+      },
+      ...{ ...layoutOf(info, plan), replicationFactor: plan.replicationFactor },
+    }))
+    for (const [name, error] of await alterLinks(this.#options.destination, changes)) {
+      this.#report(name, error.code === ErrorCode.TOPIC_ALREADY_EXISTS ? EXISTS : error.message)
+    }
+  }
+
+  async #claim(source: SourceTopics, links: ReadonlyMap<string, LinkedTopic>): Promise<void> {
+    const { destination, isDraining = false } = this.#options
+    const due = [...links.values()].filter((link) => {
+      const { name, sourceClusterId } = link
+      if (link.phase !== LinkPhase.linked || this.#copier.topics.has(name)) return false
+      if (sourceClusterId === source.clusterId) {
+        if (isDraining || this.#claims.isDue(link)) return true
+        this.problems.set(
+          name,
+          'another link or a promotion has taken it over; this link stands by',
+        )
+      } else if (source.topics.has(name)) {
+        this.#report(name, `it is linked to another cluster (${sourceClusterId})`)
+      }
+      return false
+    })
+    if (due.length === 0) return
+    const claim = { action: LinkAction.claim, leaseMs: this.#writer.leaseMs }
+    const refusals = await alterLinks(
+      destination,
+      due.map(({ name, topicId, generation }) => ({ ...claim, name, topicId, generation })),
+    )
+    // Only now is the previous generation's state final.
+    const claimed = await this.#readLinks(true)
+    for (const { name, topicId, generation } of due) {
+      const [link, info, refusal] = [claimed.get(name), source.topics.get(name), refusals.get(name)]
+      if (refusal !== undefined && refusal.code !== ErrorCode.FENCED_STATE_EPOCH)
+        this.#report(name, refusal.message)
+      if (refusal !== undefined || link?.topicId !== topicId || link.generation !== generation + 1)
+        continue
+      const sourceId =
+        info !== undefined && isSameTopic(link.sourceTopicId, info)
+          ? info.topicId
+          : link.sourceTopicId
+      this.#claims.note(link)
+      this.problems.delete(name)
+      this.#copier.copy(new TopicCopy(link, sourceId, destination.env.clock), link.partitionCount)
+    }
+  }
+
+  async #update(planned: Planned): Promise<void> {
+    const changed = planned.flatMap(([info, plan]) => {
+      const topic = this.#copier.topics.get(info.name)
+      if (topic?.sourceTopicId !== info.topicId || !isRecognized(topic)) return []
+      const isSame = JSON.stringify(topic.plan) === JSON.stringify(plan) && !topic.lacksPartitions
+      if (isSame) this.problems.delete(info.name)
+      return isSame ? [] : [{ topic, plan, layout: layoutOf(info, plan) }]
+    })
+    if (changed.length === 0) return
+    for (const { topic } of changed) topic.plan = undefined
+    const refusals = await this.#writer.update(
+      new Map(changed.map(({ topic, layout }) => [topic, layout])),
+    )
+    for (const { topic, plan, layout } of changed) {
+      const { name } = topic.link
+      const refusal = refusals.get(name)
+      if (refusal === undefined) {
+        topic.plan = plan
+        this.problems.delete(name)
+        this.#copier.copy(topic, layout.partitionCount)
+      } else this.#report(name, `its partitions or configs were refused: ${refusal.message}`)
+    }
+  }
+
+  #report(topic: string, reason: string): void {
+    if (this.problems.get(topic) !== reason)
+      this.#options.log.warn("the link can't follow a topic", { topic, reason })
+    this.problems.set(topic, reason)
+  }
+}
+
+/** Without an id, only its records show that the source's topic is the one that was linked. */
+function isRecognized({ link, partitions }: TopicCopy): boolean {
+  return (
+    link.sourceTopicId !== ZERO_UUID ||
+    partitions.every(({ isStopped, confirmedMs }) => !isStopped && confirmedMs > -Infinity)
+  )
+}
+
+function layoutOf({ partitions }: TopicInfo, { configs }: TopicPlan) {
+  return {
+    partitionCount: partitions.length,
+    configs: Object.entries(configs).map(([name, value]) => ({ name, value })),
+  }
+}

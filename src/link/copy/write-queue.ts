@@ -1,0 +1,118 @@
+// The batches of one partition between the fetch and their commit in the destination.
+//
+// The destination stamps its own leader epoch on every batch, but a restarted link needs the source's epoch at the log end to detect a
+// truncation. So a batch is written only after the start of its epoch is stored in the destination's metadata.
+
+import {
+  type BatchAnchor,
+  type PartitionLink,
+  SOURCE_EPOCHS_MAX,
+  type SourceEpoch,
+} from '../../base/topic-link.ts'
+import { BatchCut, type CutBatches, type ReadPiece } from '../../restore/batch-cut.ts'
+import type { BatchRun } from './source-batches.ts'
+
+interface Queued extends ReadPiece, Pick<BatchRun, 'records' | 'anchor'> {
+  readonly epoch: SourceEpoch
+}
+
+/** What a queued run costs beside its bytes. */
+const RUN_OVERHEAD_BYTES = 256
+
+export class WriteQueue {
+  #queue: Queued[] = []
+  #epochs: SourceEpoch[]
+  #stored: readonly SourceEpoch[] = []
+  #end: number
+  #anchor: BatchAnchor | null
+  #bytes = 0
+
+  /** What was stored ahead of `end` was never written, and the source may have other records there by now. */
+  constructor(end: number, { epochs, anchor }: Pick<PartitionLink, 'epochs' | 'anchor'>) {
+    this.#end = end
+    this.#epochs = epochs.filter(({ startOffset }) => startOffset < end).slice(-1)
+    this.#anchor = anchor !== null && anchor.offset < end ? anchor : null
+  }
+
+  /** The destination's committed log end offset. */
+  get end(): number {
+    return this.#end
+  }
+
+  /** The offset after the last queued batch. */
+  get next(): number {
+    return this.#queue.at(-1)?.piece.to ?? this.#end
+  }
+
+  /** The source's epoch just below `next`; -1: not known. */
+  get lastEpoch(): number {
+    return this.#epochs.at(-1)?.epoch ?? -1
+  }
+
+  /** The last committed batch, or else one that is about to be written. */
+  get anchor(): BatchAnchor | null {
+    return this.#anchor ?? this.#queue[0]?.anchor ?? null
+  }
+
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  get epochsToStore(): readonly SourceEpoch[] {
+    return this.#epochs.slice(0, SOURCE_EPOCHS_MAX)
+  }
+
+  get isReady(): boolean {
+    return this.#queue.length > 0 && this.isStored(this.#queue[0]!.epoch)
+  }
+
+  /** The next batch waits for a report. */
+  get isBlocked(): boolean {
+    return this.#queue.length > 0 && !this.isReady
+  }
+
+  isStored(epoch: SourceEpoch): boolean {
+    return this.#stored.includes(epoch)
+  }
+
+  /** `epochs`: an earlier value of `epochsToStore`. */
+  markStored(epochs: readonly SourceEpoch[]): void {
+    this.#stored = epochs
+  }
+
+  push({ epoch, to, bytes, records, anchor }: BatchRun): void {
+    // The gap before a batch counts to the batch's epoch, which ends after the gap.
+    if (this.#epochs.at(-1)?.epoch !== epoch) this.#epochs.push({ epoch, startOffset: this.next })
+    // Small runs of a partition that can't be written would each keep a whole response in memory.
+    const isPinning = this.#queue.length > 2 && bytes.length < bytes.buffer.byteLength / 4
+    this.#queue.push({
+      ...{ piece: { to, object: 'the source' }, at: 0, records, anchor },
+      bytes: isPinning ? new Uint8Array(bytes) : bytes,
+      epoch: this.#epochs.at(-1)!,
+    })
+    this.#bytes += bytes.length + RUN_OVERHEAD_BYTES
+  }
+
+  cut(bytesMax: number): CutBatches {
+    const cut = new BatchCut(this.#end, bytesMax)
+    for (const queued of this.#queue) {
+      if (!this.isStored(queued.epoch) || !cut.add(queued)) break
+    }
+    return cut
+  }
+
+  /** The destination has committed everything below `end`. Returns what has left the queue. */
+  commit(end: number): { bytes: number; records: number } {
+    const done = { bytes: 0, records: 0 }
+    this.#end = end
+    while ((this.#queue[0]?.piece.to ?? Infinity) <= end) {
+      const { bytes, records, anchor } = this.#queue.shift()!
+      this.#anchor = anchor ?? this.#anchor
+      this.#bytes -= bytes.length + RUN_OVERHEAD_BYTES
+      done.bytes += bytes.length
+      done.records += records
+    }
+    while ((this.#epochs[1]?.startOffset ?? Infinity) < end) this.#epochs.shift()
+    return done
+  }
+}

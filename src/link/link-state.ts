@@ -1,0 +1,92 @@
+// Reads and changes the link state in the destination's metadata. Both functions retry within the request timeout, and throw LinkError,
+// KafkaError or RequestError.
+
+import { atController } from '../client/admin-topics.ts'
+import { KafkaError, throwIfError } from '../client/client-error.ts'
+import type { Cluster } from '../client/cluster.ts'
+import type { LinkChange } from '../controller/commands.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import * as messages from '../protocol/messages/link.ts'
+import { ZERO_UUID } from '../protocol/schema.ts'
+import { type LinkedTopic, LinkError } from './link-types.ts'
+
+/** Topics and partitions in one request. */
+const REQUEST_WEIGHT_MAX = 2_000
+
+const UNUSED_FIELDS = {
+  ...{ topicId: ZERO_UUID, generation: 0, sequence: 0, leaseMs: 0, lagMs: -1, partitions: [] },
+  ...{ sourceClusterId: '', sourceTopicId: ZERO_UUID },
+  ...{ partitionCount: 0, replicationFactor: -1, configs: [] },
+}
+
+export type AskedChange = Pick<LinkChange, 'action' | 'name'> & Partial<LinkChange>
+
+/** Sorted by name; promoted topics are included. */
+export function describeLinks(
+  destination: Cluster,
+  { includePartitions = true } = {},
+): Promise<LinkedTopic[]> {
+  return atController(destination, true, async (connection) => {
+    if (connection.versionOf(messages.describeLinks) === undefined) {
+      throw new LinkError(
+        'the destination does not support cluster links: it must be a Chronik cluster whose nodes are all upgraded',
+      )
+    }
+    const { errorCode, topics } = await connection.request(messages.describeLinks, () => ({
+      includePartitions,
+    }))
+    throwIfError(errorCode, 'linked topics')
+    return topics
+      .map((topic) => ({
+        ...topic,
+        partitions: new Map(topic.partitions.map((one) => [one.index, one])),
+      }))
+      .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+  })
+}
+
+/** Takes one change per topic. Returns the refusals by topic name. */
+export async function alterLinks(
+  destination: Cluster,
+  changes: readonly AskedChange[],
+): Promise<Map<string, KafkaError>> {
+  const refusals = new Map<string, KafkaError>()
+  for (let pending of inRequests(changes)) {
+    await atController(destination, true, async (connection) => {
+      const { results } = await connection.request(messages.alterLinks, () => ({
+        changes: pending,
+      }))
+      let undecided: KafkaError | undefined
+      pending = pending.filter(({ name }, i) => {
+        const { errorCode, errorMessage } = results[i]!
+        if (errorCode === ErrorCode.NONE) return false
+        const error = new KafkaError(errorCode, `topic ${name}`, errorMessage)
+        if (errorCode === ErrorCode.UNSUPPORTED_VERSION)
+          throw new LinkError(errorMessage ?? error.message)
+        if (errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) {
+          throw new LinkError('a link needs the Alter ACL on the destination cluster')
+        }
+        if (error.retriable) undecided = error
+        else refusals.set(name, error)
+        return error.retriable
+      })
+      if (undecided !== undefined) throw undecided
+    })
+  }
+  return refusals
+}
+
+function* inRequests(changes: readonly AskedChange[]): Generator<LinkChange[]> {
+  let request: LinkChange[] = []
+  let weight = 0
+  for (const asked of changes) {
+    const change = { ...UNUSED_FIELDS, ...asked }
+    request.push(change)
+    weight += 1 + change.partitionCount + change.partitions.length + change.configs.length
+    if (weight < REQUEST_WEIGHT_MAX) continue
+    yield request
+    request = []
+    weight = 0
+  }
+  if (request.length > 0) yield request
+}

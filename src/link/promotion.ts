@@ -1,0 +1,123 @@
+// The two ways in which linked topics become writable. Both can be repeated after any failure, and throw LinkError (such as
+// PromotionRefused), KafkaError or RequestError.
+
+import { LinkPhase } from '../base/topic-link.ts'
+import { retrying } from '../client/retrying.ts'
+import { isStoppedForGood } from './copy/partition-copy.ts'
+import { readSourceTopics } from './copy/source-topics.ts'
+import { describeLinks } from './link-state.ts'
+import {
+  type FailoverOptions,
+  type LinkedTopic,
+  LinkError,
+  type Obstacle,
+  type PromoteOptions,
+  type Promotion,
+  PromotionRefused,
+} from './link-types.ts'
+import { Drain } from './switchover/drain.ts'
+import { releaseTopics } from './switchover/release.ts'
+import { SourceWatch } from './switchover/source-watch.ts'
+
+const NOTHING_COPIED = {
+  groups: 0,
+  skippedGroups: new Map<string, string>(),
+  notLinked: [],
+  late: [],
+}
+
+/** Makes the topics writable as they are, without the source. */
+export async function failover(options: FailoverOptions): Promise<Promotion> {
+  const links = await chosenLinks(options)
+  const released = await releaseTopics(
+    options.destination,
+    links.filter(({ phase }) => phase !== LinkPhase.promoted),
+  )
+  return { ...NOTHING_COPIED, ...released, alreadyPromoted: inPhase(links, LinkPhase.promoted) }
+}
+
+/** Makes the topics writable once the source is quiet, and the destination has all of their records and group offsets. */
+export async function promote(options: PromoteOptions): Promise<Promotion> {
+  const { source, destination } = options
+  const links = await chosenLinks(options)
+  const alreadyPromoted = inPhase(links, LinkPhase.promoted)
+  // An interrupted run has checked these already.
+  const resumed = await releaseTopics(destination, inPhase(links, LinkPhase.promoting))
+  const linked = inPhase(links, LinkPhase.linked)
+  if (linked.length === 0) return { ...NOTHING_COPIED, ...resumed, alreadyPromoted }
+  const { clusterId, topics } = await retrying(source, { timeoutMs: source.requestTimeoutMs }, () =>
+    readSourceTopics(options),
+  )
+  refuseIfAny(linked.flatMap((link) => storedObstacles(link, clusterId)))
+  const drained = await drainAndRelease(options, linked)
+  const names = new Set(links.map(({ name }) => name))
+  return {
+    ...{ ...drained, alreadyPromoted },
+    promoted: [...resumed.promoted, ...drained.promoted],
+    aborted: [...resumed.aborted, ...drained.aborted],
+    notLinked: [...topics.keys()].filter((name) => !names.has(name)).toSorted(),
+  }
+}
+
+async function drainAndRelease(
+  options: PromoteOptions,
+  linked: readonly LinkedTopic[],
+): Promise<Omit<Promotion, 'alreadyPromoted' | 'notLinked'>> {
+  const watch = new SourceWatch(options, linked)
+  const quiet = await watch.untilQuiet()
+  const changes = async () => watch.compare(quiet, await watch.sample())
+  const drain = new Drain(options, linked)
+  try {
+    await drain.copyUpTo(quiet)
+    await options.beforeRelease?.()
+    refuseIfAny(await changes())
+    const released = await releaseTopics(options.destination, linked)
+    // Only the source could fence its producers, and the link never writes to it.
+    const late = await changes().catch((error: unknown) => {
+      const reason = error instanceof Error ? error.message : String(error)
+      options.log.warn(
+        'the topics are promoted, but the source could not be checked for late writes',
+        { reason },
+      )
+      return []
+    })
+    return { ...released, late, groups: drain.groups.copied, skippedGroups: drain.groups.skipped }
+  } finally {
+    await drain.close()
+  }
+}
+
+async function chosenLinks({
+  destination,
+  includesTopic,
+}: FailoverOptions): Promise<LinkedTopic[]> {
+  const all = await describeLinks(destination)
+  const chosen = all.filter(({ name }) => includesTopic(name))
+  if (chosen.length > 0) return chosen
+  throw new LinkError(
+    all.length === 0
+      ? 'this cluster has no linked topics: run "chronik link start" first'
+      : 'no linked topic matches: "chronik link status" lists them',
+  )
+}
+
+function storedObstacles(
+  { name: topic, sourceClusterId, partitions }: LinkedTopic,
+  clusterId: string,
+): Obstacle[] {
+  if (sourceClusterId !== clusterId) {
+    const message = `it is linked to cluster ${sourceClusterId}, but the given source is cluster ${clusterId}`
+    return [{ kind: 'not-linked', topic, partition: null, message }]
+  }
+  return [...partitions.values()]
+    .filter(isStoppedForGood)
+    .map(({ index, stopped }) => ({ kind: 'stopped', topic, partition: index, message: stopped! }))
+}
+
+function refuseIfAny(obstacles: readonly Obstacle[]): void {
+  if (obstacles.length > 0) throw new PromotionRefused(obstacles)
+}
+
+function inPhase(links: readonly LinkedTopic[], wanted: number): LinkedTopic[] {
+  return links.filter(({ phase }) => phase === wanted)
+}

@@ -1,0 +1,119 @@
+// Copies the rest of a quiet source. It runs a link of its own, which fences a running one and checks each log against the source's, so a
+// promotion does not depend on any other process.
+
+import { sleepBy } from '../../client/client-env.ts'
+import type { FoundOffset } from '../../client/partition-offsets.ts'
+import { LinkRun } from '../link-run.ts'
+import {
+  type LinkedTopic,
+  LinkError,
+  type Obstacle,
+  type PromoteOptions,
+  PromotionRefused,
+} from '../link-types.ts'
+import type { SourceSample } from './source-watch.ts'
+
+const POLL_MS = 50
+const NOTIFY_MS = 2_000
+/** Claiming the topics takes time even if nothing is left to copy. */
+const TIMEOUT_MS_MIN = 15_000
+
+export class Drain {
+  readonly #options: PromoteOptions
+  readonly #run: LinkRun
+  readonly #ended: Promise<void>
+  #failure: { readonly error: unknown } | undefined
+
+  constructor(options: PromoteOptions, links: readonly LinkedTopic[]) {
+    const names = new Set(links.map(({ name }) => name))
+    this.#options = options
+    this.#run = new LinkRun({
+      ...options,
+      includesTopic: (name) => names.has(name),
+      isDraining: true,
+    })
+    this.#ended = this.#run.run().catch((error: unknown) => void (this.#failure = { error }))
+  }
+
+  get groups(): LinkRun['offsets']['outcome'] {
+    return this.#run.offsets.outcome
+  }
+
+  /** Resolves when the destination has the sample's records and group offsets. Throws PromotionRefused, LinkError and client errors. */
+  async copyUpTo(sample: SourceSample): Promise<void> {
+    const { copier, writer } = this.#run
+    for (;;) {
+      await this.untilEqual(sample.ends)
+      const { partitions } = copier
+      await this.copyOffsets(sample)
+      await writer.report()
+      // A link that started meanwhile has fenced some of these writes.
+      if (partitions.every(({ owner }) => !owner.isDropped)) return
+    }
+  }
+
+  async copyOffsets({ committed }: SourceSample): Promise<void> {
+    await this.#run.offsets.copy(committed, this.#run.copier.partitions)
+    const [failed] = this.groups.failed
+    if (failed === undefined) return
+    throw new LinkError(
+      `nothing was promoted, because the destination refused the offsets of group ${failed[0]}: ${failed[1]}`,
+    )
+  }
+
+  async untilEqual(ends: readonly FoundOffset[]): Promise<void> {
+    const { source, timeoutMs, onWaiting } = this.#options
+    const { clock, timers } = source.env
+    let progress = { bytes: 0, atMs: clock.monotonicMs() }
+    for (let waitedMs = POLL_MS; ; waitedMs += POLL_MS) {
+      if (this.#failure !== undefined) throw this.#failure.error
+      const obstacles = ends.flatMap((end) => this.#obstacleOf(end) ?? [])
+      if (obstacles.length === 0) return
+      const final = obstacles.filter(({ kind }) => kind !== 'behind')
+      if (final.length > 0) throw new PromotionRefused(final)
+      const { bytes } = this.#run.copier.copied
+      if (bytes > progress.bytes) progress = { bytes, atMs: clock.monotonicMs() }
+      if (clock.monotonicMs() - progress.atMs > Math.max(timeoutMs, TIMEOUT_MS_MIN))
+        throw new PromotionRefused(obstacles)
+      if (waitedMs % NOTIFY_MS === 0) onWaiting?.(obstacles)
+      await sleepBy(timers, POLL_MS)
+    }
+  }
+
+  /** Releases the topics that are still linked, so that a running link continues. */
+  close(): Promise<void> {
+    this.#run.stop()
+    return this.#ended
+  }
+
+  #obstacleOf({ topic, partition, offset }: FoundOffset): Obstacle | undefined {
+    const obstacle = (kind: Obstacle['kind'], message: string) => ({
+      kind,
+      topic,
+      partition,
+      message,
+    })
+    const copy = this.#run.copier.topics.get(topic)?.partitions[partition]
+    if (copy?.isStopped === true) return obstacle('stopped', copy.state.stopped!)
+    const problem = this.#run.problemOf(topic) ?? copy?.waitingFor
+    if (problem !== undefined) return obstacle('behind', problem)
+    if (copy?.isOpen !== true)
+      return obstacle('behind', 'waiting for its leader in the destination')
+    if (copy.confirmedMs === -Infinity)
+      return obstacle('behind', 'waiting for its leader in the source')
+    const { highWatermark } = copy.cursor
+    if (highWatermark > offset) {
+      return obstacle(
+        'written',
+        `still written to in the source: its end moved from offset ${offset} to ${highWatermark}`,
+      )
+    }
+    if (copy.queue.end !== offset)
+      return obstacle(
+        'behind',
+        `the copy ends at offset ${copy.queue.end}, and the source at ${offset}`,
+      )
+    if (copy.owner.plan === undefined) return obstacle('behind', 'its configs are not copied yet')
+    return copy.isReady ? obstacle('behind', 'its log start offset is not copied yet') : undefined
+  }
+}

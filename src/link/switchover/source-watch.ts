@@ -1,0 +1,136 @@
+// Finds out whether the source's topics are still in use, by comparing samples of their end offsets and group offsets.
+
+import { allCommitted, type CommittedOfGroup, UNSTABLE_OFFSET } from '../../client/all-offsets.ts'
+import { sleepBy } from '../../client/client-env.ts'
+import { findOffsets, type FoundOffset, keyOf } from '../../client/partition-offsets.ts'
+import { retrying } from '../../client/retrying.ts'
+import { STOPPED_ADVICE } from '../copy/partition-copy.ts'
+import {
+  isSameTopic,
+  readSourceTopics,
+  TOPIC_MISSING,
+  TOPIC_RECREATED,
+} from '../copy/source-topics.ts'
+import {
+  type LinkedTopic,
+  type Obstacle,
+  type PromoteOptions,
+  PromotionRefused,
+} from '../link-types.ts'
+
+export interface SourceSample {
+  /** The high watermarks of all partitions. */
+  readonly ends: readonly FoundOffset[]
+  /** The last stable offsets, in the same order. */
+  readonly stableEnds: readonly FoundOffset[]
+  /** Of the chosen groups in the watched topics. */
+  readonly committed: readonly CommittedOfGroup[]
+}
+
+/** Every method throws PromotionRefused, LinkError, KafkaError or RequestError. */
+export class SourceWatch {
+  readonly #options: PromoteOptions
+  readonly #links: readonly LinkedTopic[]
+
+  /** `links`: at least one, all of the same source. */
+  constructor(options: PromoteOptions, links: readonly LinkedTopic[]) {
+    this.#options = options
+    this.#links = links
+  }
+
+  async untilQuiet(): Promise<SourceSample> {
+    const { source, quietMs, timeoutMs, onWaiting } = this.#options
+    const { clock, timers } = source.env
+    const deadlineMs = clock.monotonicMs() + timeoutMs
+    for (let before = await this.sample(); ;) {
+      await sleepBy(timers, quietMs)
+      const after = await this.sample()
+      const obstacles = this.compare(before, after)
+      if (obstacles.length === 0) return after
+      if (clock.monotonicMs() >= deadlineMs) throw new PromotionRefused(obstacles)
+      onWaiting?.(obstacles)
+      before = after
+    }
+  }
+
+  sample(): Promise<SourceSample> {
+    const { source, includesGroup, copiesGroups = true } = this.#options
+    const names = new Set(this.#links.map(({ name }) => name))
+    return retrying(source, { timeoutMs: source.requestTimeoutMs }, async () => {
+      const all = copiesGroups ? await allCommitted(source, { requireStable: true }) : []
+      const committed = all
+        .filter(({ group }) => includesGroup(group))
+        .map((group) => ({ ...group, topics: group.topics.filter(({ name }) => names.has(name)) }))
+      const places = await this.#partitions()
+      const ends = await findOffsets(source, places)
+      const stableEnds = await findOffsets(
+        source,
+        places,
+        source.requestTimeoutMs,
+        'read_committed',
+      )
+      return { ends, stableEnds, committed }
+    })
+  }
+
+  /** What shows that the source was in use between two samples. */
+  compare(before: SourceSample, after: SourceSample): Obstacle[] {
+    const obstacles: Obstacle[] = []
+    const ends = new Map(before.ends.map((end) => [keyOf(end), end.offset]))
+    for (const [i, { topic, partition, offset }] of after.ends.entries()) {
+      const earlier = ends.get(keyOf({ topic, partition }))
+      const stable = after.stableEnds[i]!.offset
+      if (earlier !== offset || stable > offset) {
+        const message =
+          earlier === undefined
+            ? 'the partition was just added in the source'
+            : `still written to in the source: its end moved from offset ${earlier} to ${Math.max(offset, stable)}`
+        obstacles.push({ kind: 'written', topic, partition, message })
+      } else if (stable < offset) {
+        obstacles.push({
+          kind: 'open-transaction',
+          topic,
+          partition,
+          message: `a transaction is open in the source since offset ${stable}`,
+        })
+      }
+    }
+    const committed = new Set(offsetsOf(before).map((one) => JSON.stringify(one)))
+    for (const one of offsetsOf(after)) {
+      const { group, topic, partition, offset } = one
+      if (offset === UNSTABLE_OFFSET) {
+        const message = `a transaction with offsets of group ${group} is open in the source`
+        obstacles.push({ kind: 'open-transaction', topic, partition, message })
+      } else if (!committed.has(JSON.stringify(one))) {
+        const message = `group ${group} still commits offsets in the source`
+        obstacles.push({ kind: 'consumed', topic, partition, message })
+      }
+    }
+    return obstacles
+  }
+
+  async #partitions(): Promise<{ topic: string; partition: number; at: 'end' }[]> {
+    const { topics } = await readSourceTopics(this.#options, this.#links[0]!.sourceClusterId)
+    const gone: Obstacle[] = []
+    const places = this.#links.flatMap(({ name: topic, sourceTopicId, partitionCount }) => {
+      const info = topics.get(topic)
+      if (info !== undefined && isSameTopic(sourceTopicId, info)) {
+        const length = Math.max(partitionCount, info.partitions.length)
+        return Array.from({ length }, (_, partition) => ({ topic, partition, at: 'end' as const }))
+      }
+      const message = `${info === undefined ? TOPIC_MISSING : TOPIC_RECREATED}. ${STOPPED_ADVICE}`
+      gone.push({ kind: 'stopped', topic, partition: null, message })
+      return []
+    })
+    if (gone.length > 0) throw new PromotionRefused(gone)
+    return places
+  }
+}
+
+function offsetsOf({ committed }: SourceSample) {
+  return committed.flatMap(({ group, topics }) =>
+    topics.flatMap(({ name: topic, partitions }) =>
+      partitions.map(({ partition, offset }) => ({ group, topic, partition, offset })),
+    ),
+  )
+}

@@ -1,0 +1,248 @@
+// Test support: two simulated clusters with a link between them, and dumps of their logs.
+
+import { AbortedFilter } from '../../client/aborted-filter.ts'
+import { describeConfig } from '../../client/admin-configs.ts'
+import { KafkaError, throwIfError } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { type Isolation, ISOLATION_CODES } from '../../client/consumer-options.ts'
+import { Coordinator } from '../../client/coordinator.ts'
+import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../client/group-offsets.ts'
+import { byLeader, findOffsets, type TopicPartition } from '../../client/partition-offsets.ts'
+import { retrying } from '../../client/retrying.ts'
+import type { Env } from '../../env/env.ts'
+import { LinkRun } from '../../link/link-run.ts'
+import { describeLinks } from '../../link/link-state.ts'
+import type { LinkedTopic, PromoteOptions, TopicPlan } from '../../link/link-types.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { fetch } from '../../protocol/messages/fetch.ts'
+import { produce } from '../../protocol/messages/produce.ts'
+import * as header from '../../records/batch-header.ts'
+import { type BatchOptions, buildBatch } from '../../records/build.ts'
+import { recordsOf } from '../../records/read.ts'
+import { SimCluster, type SimClusterOptions } from './sim-cluster.ts'
+import { SMALL_INTERNAL_TOPICS } from './transaction-script.ts'
+
+const TIMEOUT_MS = 20_000
+/** Later versions of Fetch and Produce name topics by id. */
+const BY_NAME = { versionMax: 12 }
+
+/** Everything is linked, with each topic's own configs. */
+export function linkOptions(env: Env, source: Cluster, destination: Cluster): PromoteOptions {
+  return {
+    ...{ source, destination, log: env.log, quietMs: 500, timeoutMs: 1_000 },
+    includesTopic: () => true,
+    includesGroup: () => true,
+    async planTopics(topics) {
+      const plans = new Map<string, TopicPlan>()
+      for (const { name } of topics) {
+        const own = (await describeConfig(source, { type: 'topic', name })).filter(
+          ({ isDefault }) => !isDefault,
+        )
+        plans.set(name, {
+          replicationFactor: -1,
+          configs: Object.fromEntries(own.map((one) => [one.name, one.value!])),
+        })
+      }
+      return plans
+    },
+  }
+}
+
+export interface DumpedRecord {
+  readonly offset: number
+  readonly key: string | null
+  /** `marker` for a control record. */
+  readonly value: string | null
+  /** Of its batch. */
+  readonly crc: number
+}
+
+export interface LogDump {
+  readonly start: number
+  /** Under `read_committed`, the last stable offset. */
+  readonly end: number
+  readonly records: readonly DumpedRecord[]
+}
+
+const textOf = (bytes: Uint8Array | null): string | null =>
+  bytes && Buffer.from(bytes).toString().trimEnd()
+
+async function leaderOf(client: Cluster, place: TopicPartition) {
+  await client.refresh([place.topic])
+  const [node] = (await byLeader(client, [place])).keys()
+  return client.connectionTo(node!)
+}
+
+export function dumpLog(
+  client: Cluster,
+  { topic, partition }: TopicPartition,
+  isolation: Isolation = 'read_uncommitted',
+): Promise<LogDump> {
+  const offsetAt = async (at: 'beginning' | 'end') =>
+    (await findOffsets(client, [{ topic, partition, at }], TIMEOUT_MS, isolation))[0]!.offset
+  return retrying(client, { timeoutMs: TIMEOUT_MS }, async () => {
+    const leader = await leaderOf(client, { topic, partition })
+    const [start, end] = [await offsetAt('beginning'), await offsetAt('end')]
+    const records: DumpedRecord[] = []
+    for (let next = start; next < end;) {
+      const topics = [
+        { topic, partitions: [{ partition, fetchOffset: next, partitionMaxBytes: 1 << 20 }] },
+      ]
+      const request = {
+        maxWaitMs: 500,
+        minBytes: 1,
+        isolationLevel: ISOLATION_CODES[isolation],
+        topics,
+        forgottenTopicsData: [],
+      }
+      const fetched = (await leader.request(fetch, () => request, BY_NAME)).responses[0]!
+        .partitions[0]!
+      throwIfError(fetched.errorCode, `dump of ${topic}-${partition}`)
+      const bytes = fetched.records ?? new Uint8Array(0)
+      if (bytes.length === 0)
+        throw new KafkaError(
+          ErrorCode.OFFSET_NOT_AVAILABLE,
+          `offset ${next} of ${topic}-${partition}`,
+        )
+      const filter = new AbortedFilter(fetched.abortedTransactions ?? [])
+      for (const at of header.batchesIn(bytes)) {
+        next = header.nextOffsetAt(bytes, at)
+        if (filter.isAborted(bytes, at)) continue
+        const [crc, isMarker] = [header.crcAt(bytes, at), header.isControlAt(bytes, at)]
+        for (const { offset, key, value } of recordsOf(bytes, at)) {
+          if (offset < start || offset >= end) continue
+          records.push({
+            offset,
+            crc,
+            key: isMarker ? null : textOf(key),
+            value: isMarker ? 'marker' : textOf(value),
+          })
+        }
+      }
+    }
+    return { start, end, records }
+  })
+}
+
+/** Writes one batch, in which a value's first character is its key. Returns its offset. Throws KafkaError, RequestError. */
+export function writeBatch(
+  client: Cluster,
+  place: TopicPartition,
+  values: readonly string[],
+  options: BatchOptions = {},
+): Promise<number> {
+  const timestampMs = Math.floor(client.env.clock.nowMs())
+  const batch = values.map((value) => ({
+    key: Buffer.from(value[0]!),
+    value: Buffer.from(value),
+    timestampMs,
+  }))
+  const topicData = [
+    {
+      name: place.topic,
+      partitionData: [{ index: place.partition, records: buildBatch(batch, options) }],
+    },
+  ]
+  return retrying(client, { timeoutMs: client.requestTimeoutMs }, async () => {
+    const leader = await leaderOf(client, place)
+    const { responses } = await leader.request(
+      produce,
+      () => ({ acks: -1, timeoutMs: 2_000, topicData }),
+      BY_NAME,
+    )
+    const { errorCode, errorMessage, baseOffset } = responses[0]!.partitionResponses[0]!
+    throwIfError(errorCode, 'produce', errorMessage)
+    return baseOffset
+  })
+}
+
+export function commitAt(
+  client: Cluster,
+  group: string,
+  place: TopicPartition,
+  offset: number,
+): Promise<void> {
+  const offsets = [{ ...place, offset, metadata: `at ${offset}` }]
+  return commitOffsets(
+    new Coordinator(client, group),
+    group,
+    offsets,
+    NO_MEMBER,
+    client.requestTimeoutMs,
+  )
+}
+
+export async function committedAt(
+  client: Cluster,
+  group: string,
+  place: TopicPartition,
+): Promise<number | undefined> {
+  return (await fetchCommitted(new Coordinator(client, group), group, [place], TIMEOUT_MS))[0]
+    ?.offset
+}
+
+export class LinkedClusters {
+  readonly source: SimCluster
+  readonly destination: SimCluster
+  /** Clients of the source and of the destination. */
+  readonly from: Cluster
+  readonly to: Cluster
+  #processes = 0
+
+  private constructor(source: SimCluster, destination: SimCluster) {
+    const env = source.simulation.host('program').boot()
+    this.source = source
+    this.destination = destination
+    this.from = source.client(env)
+    this.to = destination.client(env)
+  }
+
+  /** Single nodes by default. */
+  static async start(
+    ofSource: SimClusterOptions = {},
+    ofDestination: SimClusterOptions = {},
+  ): Promise<LinkedClusters> {
+    const start = (options: SimClusterOptions) =>
+      SimCluster.start({
+        nodes: 1,
+        ...options,
+        config: { ...SMALL_INTERNAL_TOPICS, ...options.config },
+      })
+    const source = await start({ ...ofSource, hostPrefix: 'source' })
+    const { simulation } = source
+    return new LinkedClusters(
+      source,
+      await start({ ...ofDestination, hostPrefix: 'destination', simulation }),
+    )
+  }
+
+  readonly settle = <T>(promise: Promise<T>): Promise<T> => this.source.settle(promise, 90_000)
+
+  /** The options of a new process. */
+  process(overrides: Partial<PromoteOptions> = {}) {
+    const host = this.source.simulation.host(`link-${++this.#processes}`)
+    const env = host.boot()
+    return {
+      ...linkOptions(env, this.source.client(env), this.destination.client(env)),
+      ...overrides,
+      host,
+    }
+  }
+
+  link(overrides: Partial<PromoteOptions> = {}) {
+    const options = this.process(overrides)
+    const run = new LinkRun(options)
+    return { run, ended: run.run(), host: options.host }
+  }
+
+  /** Runs a link for this long, and kills it. */
+  async linkFor(ms: number): Promise<void> {
+    const { host } = this.link()
+    await this.source.pass(ms)
+    host.kill()
+  }
+
+  async stateOf(topic: string): Promise<LinkedTopic> {
+    return (await this.settle(describeLinks(this.to))).find(({ name }) => name === topic)!
+  }
+}
