@@ -6,9 +6,15 @@ import { wholeBatchBytesAt } from '../records/batch-header.ts'
 /** Calls `visit` with the place of each batch. The bytes must be whole batches, as a log stores and returns them. */
 export function eachBatch(bytes: Uint8Array, visit: (at: number) => void): void {
   for (let at = 0; at < bytes.length;) {
-    const length = wholeBatchBytesAt(bytes, at)
-    assert(length !== undefined, () => `no whole batch at byte ${at} of ${bytes.length}`)
+    const end = batchEnd(bytes, at)
     visit(at)
-    at += length
+    at = end
   }
+}
+
+/** Where the batch at `at` ends. It must be whole. */
+export function batchEnd(bytes: Uint8Array, at: number): number {
+  const length = wholeBatchBytesAt(bytes, at)
+  assert(length !== undefined, 'stored bytes end within a batch')
+  return at + length
 }

@@ -366,6 +366,6 @@ export class Partition {
   }
 
   #wake(): void {
-    this.#listeners.forEach((listener) => listener.onProgress())
+    if (this.#listeners.size > 0) this.#listeners.forEach((listener) => listener.onProgress())
   }
 }

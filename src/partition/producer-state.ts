@@ -238,8 +238,8 @@ export class ProducerState {
 
   #forgetOldest(entry: ProducerEntry): void {
     const { producerId, batches } = entry
-    const [oldest, next] = batches
-    batches.shift()
+    const oldest = batches.shift()
+    const next = batches[0]
     if (oldest === undefined || next === undefined) return
     const { firstSequence, lastSequence } = oldest
     if (sequencePlus(lastSequence, 1) !== next.firstSequence || isBeforeMarker(entry, oldest)) {

@@ -14,7 +14,7 @@ import type { Limiter } from '../env/limiter.ts'
 import { nextOffsetAt } from '../records/batch-header.ts'
 import type { ReplicatedLog } from '../replicated/replicated-log.ts'
 import { errorText, runLimited } from './background.ts'
-import { eachBatch } from './batches.ts'
+import { batchEnd, eachBatch } from './batches.ts'
 import { ProducerState } from './producer-state.ts'
 import { readOrSkip, SavedProducers } from './saved-producers.ts'
 import { SequenceJudge } from './sequence-judge.ts'
@@ -126,12 +126,12 @@ export class ProducerTracker {
     // A rebuild reads up to the log end, so what arrives meanwhile is found there.
     if (!this.#isLoaded) return this.#lookAgain()
     const nowMs = this.#nowMs()
-    eachBatch(batches, (at) => {
+    for (let at = 0; at < batches.length; at = batchEnd(batches, at)) {
       this.state.observe(batches, at, nowMs)
       this.judge.appended(batches, at, nowMs)
       this.#batchesSinceSnapshot++
       this.#next = nextOffsetAt(batches, at)
-    })
+    }
     this.#bytesSinceSnapshot += batches.length
     if (
       this.#bytesSinceSnapshot >= SNAPSHOT_BYTES ||

@@ -14,11 +14,12 @@ const SEARCH_BYTES = 256 * 1024
 
 /** Leaves out the batches that come before the first record from `from` on. Undefined: there is none. */
 export function fromFirstRecord(stored: StoredBytes, from: Offset): StoredBytes | undefined {
+  const first = stored.chunks[0]
+  if (first !== undefined && first.length > 0 && hasRecordFrom(first, 0, from)) return stored
   let left = 0
   for (const [i, chunk] of stored.chunks.entries()) {
     for (const at of header.batchesIn(chunk)) {
       if (!hasRecordFrom(chunk, at, from)) continue
-      if (i === 0 && at === 0) return stored
       const chunks = [chunk.subarray(at), ...stored.chunks.slice(i + 1)]
       return { ...stored, chunks, bytes: stored.bytes - left - at }
     }
