@@ -6,6 +6,7 @@ import type { ReleasedVersion } from '../released/releases.ts'
 import { DISK_BUGS } from './bugs-disk.ts'
 import { CONSENSUS_BUGS } from './bugs-consensus.ts'
 import { DAMAGE_BUGS } from './bugs-damage.ts'
+import { FETCH_BUGS } from './bugs-fetch.ts'
 import { INSTALL_BUGS } from './bugs-installs.ts'
 import { LEVEL_BUGS } from './bugs-levels.ts'
 import { MEMORY_BUGS } from './bugs-memory.ts'
@@ -61,6 +62,7 @@ export const BUGS: readonly Bug[] = [
   ...DAMAGE_BUGS,
   ...LEVEL_BUGS,
   ...SEQUENCE_BUGS,
+  ...FETCH_BUGS,
   ...STOPPING_BUGS,
   ...TIER_BUGS,
   ...NAME_BUGS,
