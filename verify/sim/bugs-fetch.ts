@@ -16,7 +16,7 @@ export const FETCH_BUGS: readonly Bug[] = [
     what: 'a commit between two requests of a fetch session marks its partition as changed, but not as pending',
     plant: () =>
       replace(FetchSet.prototype, 'markChanged', (set, original, [entry]) => {
-        if (set.reader === undefined && entry.partition !== undefined) entry.hasChanged = true
+        if (set.active === undefined && entry.partition !== undefined) entry.hasChanged = true
         else original(entry)
       }),
   },

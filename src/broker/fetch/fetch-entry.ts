@@ -43,7 +43,7 @@ export class FetchEntry implements ProgressListener {
   /** The consumer has removed it from the session. Java's consumer usually adds it again with its next request. */
   isForgotten = false
 
-  // Written by the FetchOperation.
+  // Written by the active fetch.
   /** Undefined between requests, and until the entry is read. */
   answer: FetchAnswer | undefined
   /** What it contributes to the request's `minBytes`. */
@@ -98,7 +98,13 @@ export class FetchEntry implements ProgressListener {
     if (this.hasChanged || answer === undefined || isUrgent(answer)) return false
     // A failed load of the producer state wakes no listener, and only a read retries it.
     if (answer.lastStableOffset < 0) return false
-    return this.fetchOffset >= (readCommitted ? answer.lastStableOffset : answer.highWatermark)
+    return answer.records === undefined && !this.hasMoreAfter(answer, readCommitted)
+  }
+
+  /** Whether the consumer may read further than `answer` goes. */
+  hasMoreAfter(answer: FetchAnswer, readCommitted: boolean): boolean {
+    const end = readCommitted ? answer.lastStableOffset : answer.highWatermark
+    return (answer.records?.next ?? this.fetchOffset) < end
   }
 
   /** Whether an incremental response must include the partition. */
@@ -131,4 +137,8 @@ export function isUrgent({ error, diverging, preferredReplica }: FetchAnswer): b
 
 export function recordBytesOf(answer: FetchAnswer | undefined): number {
   return answer?.records?.bytes ?? 0
+}
+
+export function release(answer: FetchAnswer | undefined): void {
+  answer?.records?.release?.()
 }

@@ -1,7 +1,7 @@
 // A fetch by itself: when it has enough, and what happens while it reads from disk.
 
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { test, type TestContext } from 'node:test'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { produced } from '../../partition/testing/asking.ts'
 import { batchOf, fixture } from '../../partition/testing/fixture.ts'
@@ -90,4 +90,43 @@ test('a fetch that waits gives back all that it has read, but for its answer', a
   await produced(partition, batch.slice()).completed
   const [answered] = await found
   assert.deepEqual([...lent], [answered?.records?.chunks])
+})
+
+/** Partitions with one batch each, which is on disk. */
+async function backlogs(t: TestContext, count: number) {
+  const batch = batchOf(['a'])
+  const logs = Array.from({ length: count }, () => new SlowLog())
+  const partitions = logs.map((log) => fixture({ log }).partition)
+  for (const partition of partitions) await produced(partition, batch.slice()).completed
+  for (const log of logs) log.disk = Promise.resolve()
+  return {
+    logs,
+    partitions,
+    bytes: batch.length,
+    reads: t.mock.method(SlowLog.prototype, 'read').mock,
+  }
+}
+
+test('no partition is read from disk once the response is full, or has its target size', async (t) => {
+  const { partitions, bytes, reads } = await backlogs(t, 10)
+  for (const limits of [{ maxBytes: 3 * bytes + 1 }, { targetBytes: 2 * bytes + 1 }]) {
+    reads.resetCalls()
+    const answers = await fetchOf(t, partitions, {
+      ...limits,
+      partitionMaxBytes: bytes,
+    }).fetch.run()
+    assert.equal(answers.map(({ records }) => (records?.bytes ?? 0) / bytes).join(''), '1110000000')
+    assert.ok(reads.callCount() <= 4, `${reads.callCount()} reads`)
+  }
+})
+
+test('after the first records, four disk reads overlap', async (t) => {
+  const { logs, partitions, bytes, reads } = await backlogs(t, 10)
+  const disk = Promise.withResolvers<void>()
+  logs[1]!.disk = disk.promise
+  const running = fetchOf(t, partitions, { partitionMaxBytes: bytes }).fetch.run()
+  await new Promise(setImmediate)
+  assert.equal(reads.callCount(), 5)
+  disk.resolve()
+  assert.equal((await running).filter(({ records }) => records?.bytes === bytes).length, 10)
 })

@@ -6,38 +6,24 @@
 //
 // A read from tiered storage delays no other partition: its records are in this response if they arrive in time, or else in a later one.
 
-import { asOffset } from '../../base/brand.ts'
 import type { Env, Timer } from '../../env/env.ts'
-import { failedFetch, type FetchAnswer, type FetchRequest } from '../../partition/fetch.ts'
-import type { Partition } from '../../partition/partition.ts'
-import type { ErrorCode } from '../../protocol/error-codes.ts'
+import type { FetchAnswer } from '../../partition/fetch.ts'
 import type { Deadline, Deadlines } from '../deadlines.ts'
-import { type FetchEntry, isUrgent, recordBytesOf } from './fetch-entry.ts'
-import type { FetchSet, SetReader } from './fetch-set.ts'
-import { RemoteFetch } from './remote-fetch.ts'
-import type { ReplicaSelector } from './replica-selector.ts'
+import { type FetchEntry, isUrgent, recordBytesOf, release } from './fetch-entry.ts'
+import {
+  FetchReader,
+  type FetchSource,
+  type Finder,
+  type ReadLimits,
+  type Step,
+} from './fetch-reader.ts'
+import type { ActiveFetch, FetchSet } from './fetch-set.ts'
 
-export interface FetchLimits {
+export interface FetchLimits extends ReadLimits {
   readonly maxWaitMs: number
   /** Replaces `maxWaitMs` while a read from tiered storage is in flight, as in Kafka. */
   readonly remoteWaitMs: number
   readonly minBytes: number
-  readonly maxBytes: number
-  readonly readCommitted: boolean
-}
-
-interface Finder {
-  find(entry: FetchEntry): Partition | ErrorCode
-}
-
-/** The partitions as one consumer sees them. */
-export interface FetchSource {
-  /** Undefined: only leaders serve. */
-  readonly selector?: ReplicaSelector | undefined
-  /** Invalidates the set if something has changed that its partitions do not report. */
-  revalidate(): void
-  /** Looks up and authorizes; valid until the caller yields. */
-  finder(): Finder
 }
 
 export interface FetchOperationOptions {
@@ -47,15 +33,12 @@ export interface FetchOperationOptions {
   readonly source: FetchSource
 }
 
-/** Undefined: done without waiting. */
-type Step = Promise<void> | undefined
-
-export class FetchOperation implements SetReader {
+export class FetchOperation implements ActiveFetch {
   readonly #services: FetchOperationOptions['services']
   readonly #set: FetchSet
   readonly #limits: FetchLimits
   readonly #source: FetchSource
-  #remote: RemoteFetch | undefined
+  readonly #reader: FetchReader
   /** Since the last probe. */
   #changed: FetchEntry[] = []
   #readableBytes = 0
@@ -70,6 +53,7 @@ export class FetchOperation implements SetReader {
     this.#set = set
     this.#limits = limits
     this.#source = source
+    this.#reader = new FetchReader(set, limits, source, this.#finish)
   }
 
   /** The set belongs to this operation only while it is `running`. */
@@ -80,8 +64,8 @@ export class FetchOperation implements SetReader {
   /** Leaves the results in the set's pending entries. The caller must then call `commit` or `abort`. */
   run(): Step {
     this.#set.attach(this)
-    const reading = this.#readPending()
-    if (reading === undefined && this.#remote === undefined) return this.#waitUnlessEnough()
+    const reading = this.#reader.readPending()
+    if (reading === undefined && this.#reader.remote === undefined) return this.#waitUnlessEnough()
     return this.#afterSlowRead(reading)
   }
 
@@ -96,7 +80,7 @@ export class FetchOperation implements SetReader {
   abort(): void {
     if (this.#state !== 'running') return
     this.#state = 'ended'
-    for (const entry of this.#set.pending) this.#discard(entry)
+    this.#reader.cancel()
     this.#set.detach()
     this.#stopWaiting()?.resolve()
   }
@@ -116,7 +100,7 @@ export class FetchOperation implements SetReader {
   async #afterSlowRead(reading: Step): Promise<void> {
     this.#set.subscribe()
     await reading
-    const remote = this.#remote
+    const remote = this.#reader.remote
     // Cached remote records arrive within this turn. A consumer that always has enough from other partitions must get them too.
     if (remote !== undefined) {
       await new Promise<void>((resolve) => void this.#services.env.timers.soon(resolve))
@@ -138,7 +122,7 @@ export class FetchOperation implements SetReader {
       sum += entry.readableBytes
       bytesLeft -= recordBytesOf(answer)
     }
-    const awaitsRemote = this.#remote?.isWaiting === true
+    const awaitsRemote = this.#reader.remote?.isWaiting === true
     const waitMs = awaitsRemote ? limits.remoteWaitMs : limits.maxWaitMs
     const isEnough = sum >= limits.minBytes && (sum > 0 || !awaitsRemote)
     if (this.#set.isEmpty || waitMs <= 0 || isEnough) return undefined
@@ -148,10 +132,10 @@ export class FetchOperation implements SetReader {
 
   #wait(waitMs: number): Promise<void> {
     this.#waiting = Promise.withResolvers()
-    this.#deadline = this.#services.longPolls.after(waitMs, () => this.#finish())
+    this.#deadline = this.#services.longPolls.after(waitMs, this.#finish)
     this.#set.subscribe()
     for (const entry of this.#set.pending) {
-      if (!entry.isCaughtUp(this.#limits.readCommitted)) this.#discard(entry)
+      if (!entry.isCaughtUp(this.#limits.readCommitted)) this.#reader.discard(entry)
       // It changed while another partition was read from disk.
       if (entry.hasChanged) this.onChanged(entry)
     }
@@ -179,7 +163,7 @@ export class FetchOperation implements SetReader {
   }
 
   #endsWait(entry: FetchEntry, finder: Finder): boolean {
-    if (this.#remote?.answerOf(entry) !== undefined) return false
+    if (this.#reader.remote?.answerOf(entry) !== undefined) return false
     const { minBytes, readCommitted } = this.#limits
     // With the default `minBytes`, any record is enough, and need not be read twice.
     const known = entry.partition
@@ -189,7 +173,7 @@ export class FetchOperation implements SetReader {
     if (typeof partition === 'number') return true
     this.#set.beginRead(entry, partition)
     entry.answer = undefined
-    const answer = this.#read(partition, entry, entry.maxBytes, true)
+    const answer = this.#reader.read(partition, entry, entry.maxBytes, true)
     // It is not in memory, so it is more than there was. The final read repeats this one, and reports a failure.
     if (answer instanceof Promise) {
       answer.then(release, () => undefined)
@@ -203,99 +187,24 @@ export class FetchOperation implements SetReader {
     return this.#readableBytes >= minBytes
   }
 
-  #finish(): void {
+  readonly #finish = (): void => {
     const waiting = this.#stopWaiting()
     try {
-      waiting?.resolve(this.#readPending())
+      waiting?.resolve(this.#reader.readPending())
     } catch (error) {
       waiting?.reject(error)
     }
-  }
-
-  #readPending(): Step {
-    this.#source.revalidate()
-    this.#set.sortPending()
-    return this.#readFrom(0, 0)
-  }
-
-  /** Continues synchronously for as long as the reads do. */
-  #readFrom(first: number, bytesBefore: number): Step {
-    const { pending } = this.#set
-    const limits = this.#limits
-    const finder = this.#source.finder()
-    let bytesRead = bytesBefore
-    for (let i = first; i < pending.length; i++) {
-      const entry = pending[i]!
-      if (entry.isCaughtUp(limits.readCommitted)) continue
-      const partition = finder.find(entry)
-      const isFound = typeof partition !== 'number'
-      this.#set.beginRead(entry, isFound ? partition : undefined)
-      entry.readableBytes = 0
-      entry.answer = isFound ? this.#remote?.answerOf(entry) : failedFetch(partition)
-      if (!isFound || entry.answer !== undefined) continue
-      const left = limits.maxBytes - (this.#remote?.reservedBytes ?? 0) - bytesRead
-      const maxBytes = Math.max(0, Math.min(entry.maxBytes, left))
-      // KIP-74: the first batch is returned even if it exceeds the limits, so that it cannot block the consumer.
-      const answer = this.#read(partition, entry, maxBytes, bytesRead === 0)
-      if (answer instanceof Promise) return this.#resumeAfter(answer, i, bytesRead)
-      bytesRead += this.#accept(entry, answer)
-    }
-    return undefined
-  }
-
-  #resumeAfter(reading: Promise<FetchAnswer>, at: number, bytesBefore: number): Promise<void> {
-    return reading.then((answer) => {
-      if (this.#state !== 'running') return release(answer)
-      return this.#readFrom(at + 1, bytesBefore + this.#accept(this.#set.pending[at]!, answer))
-    })
-  }
-
-  /** Returns the bytes of its records. */
-  #accept(entry: FetchEntry, answer: FetchAnswer): number {
-    entry.answer = answer
-    if (answer.readElsewhere !== undefined) {
-      this.#remote ??= new RemoteFetch(this.#limits.maxBytes, this.#finish.bind(this))
-      this.#remote.begin(entry, answer)
-    }
-    return recordBytesOf(answer)
-  }
-
-  /** Remote records are kept for the response. */
-  #discard(entry: FetchEntry): void {
-    if (entry.answer !== this.#remote?.answerOf(entry)) release(entry.answer)
-    entry.answer = undefined
-  }
-
-  #read(
-    partition: Partition,
-    entry: FetchEntry,
-    maxBytes: number,
-    minOneBatch: boolean,
-  ): FetchAnswer | Promise<FetchAnswer> {
-    const { selector } = this.#source
-    const request: FetchRequest = {
-      fetchOffset: asOffset(entry.fetchOffset),
-      currentLeaderEpoch: entry.currentLeaderEpoch,
-      lastFetchedEpoch: entry.lastFetchedEpoch,
-      readCommitted: this.#limits.readCommitted,
-      maxBytes,
-      minOneBatch,
-    }
-    return selector === undefined ? partition.fetch(request) : selector.fetch(partition, request)
   }
 
   /**
    * What counts towards `minBytes`. A read returns whole batches, and ends at its limit, at the end of a segment or where the tail begins.
    * If more records follow, it counts as full, because waiting would add nothing. (Kafka fills up with a part of the next batch.)
    */
-  #countReadable({ fetchOffset }: FetchEntry, answer: FetchAnswer, maxBytes: number): number {
+  #countReadable(entry: FetchEntry, answer: FetchAnswer, maxBytes: number): number {
     if (answer.readElsewhere !== undefined) return 0
-    const end = this.#limits.readCommitted ? answer.lastStableOffset : answer.highWatermark
     const bytes = recordBytesOf(answer)
-    return (answer.records?.next ?? fetchOffset) < end ? Math.max(bytes, maxBytes) : bytes
+    return entry.hasMoreAfter(answer, this.#limits.readCommitted)
+      ? Math.max(bytes, maxBytes)
+      : bytes
   }
-}
-
-function release(answer: FetchAnswer | undefined): void {
-  answer?.records?.release?.()
 }

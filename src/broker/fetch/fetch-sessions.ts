@@ -82,7 +82,7 @@ export class FetchSessions {
     if (session.epoch !== sessionEpoch) return ErrorCode.INVALID_FETCH_SESSION_EPOCH
     if (session.usesTopicIds !== usesTopicIds) return ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR
     const { set } = session
-    set.reader?.supersede()
+    set.active?.supersede()
     const sizeBefore = set.size
     for (const topic of request.topics) set.update(topic, topic.partitions)
     set.forget(request.forgottenTopicsData)
@@ -160,7 +160,7 @@ export class FetchSessions {
     for (const { set, lastUsedMs } of this.#sessions.values()) {
       set.prune()
       this.#partitionCount += set.size
-      if (set.reader === undefined && nowMs - lastUsedMs >= SUSPEND_MS) set.suspend()
+      if (set.active === undefined && nowMs - lastUsedMs >= SUSPEND_MS) set.suspend()
       else this.#scheduleSweep()
     }
   }

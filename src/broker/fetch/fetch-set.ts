@@ -11,10 +11,10 @@ import { FetchEntry, type FetchPosition, recordBytesOf, type TopicRef } from './
 const INSERTION_SORT_MAX = 32
 
 /** The request that is reading a set. */
-export interface SetReader {
+export interface ActiveFetch {
   /** Called from within the log, so it must not read. */
   onChanged(entry: FetchEntry): void
-  /** Another request of the session has arrived. The reader must detach before it returns. */
+  /** Another request of the session has arrived. The fetch must detach before it returns. */
   supersede(): void
 }
 
@@ -29,7 +29,7 @@ export class FetchSet {
   #nextRank = 0
   #isSubscribed = false
   #isRetained = false
-  #reader: SetReader | undefined
+  #active: ActiveFetch | undefined
 
   /** Includes the forgotten entries that `prune` has not removed yet. */
   get size(): number {
@@ -40,11 +40,11 @@ export class FetchSet {
     return this.#entries.length === this.#forgottenCount
   }
 
-  get reader(): SetReader | undefined {
-    return this.#reader
+  get active(): ActiveFetch | undefined {
+    return this.#active
   }
 
-  /** While a reader is attached, entries are only added, at the end. */
+  /** While a fetch is attached, entries are only added, at the end. */
   get pending(): readonly FetchEntry[] {
     return this.#pending
   }
@@ -122,7 +122,7 @@ export class FetchSet {
         this.#isSorted = false
       pending.push(entry)
     }
-    this.#reader?.onChanged(entry)
+    this.#active?.onChanged(entry)
   }
 
   /** For a change that the partitions do not report: every entry is read again. */
@@ -142,7 +142,7 @@ export class FetchSet {
     if (this.#isSubscribed) entry.subscribe()
   }
 
-  /** To be called before the reader yields. A sessionless fetch that is answered at once never subscribes. */
+  /** To be called before the fetch yields. A sessionless fetch that is answered at once never subscribes. */
   subscribe(): void {
     if (this.#isSubscribed) return
     this.#isSubscribed = true
@@ -157,7 +157,7 @@ export class FetchSet {
     if (this.#isRetained) this.invalidate()
   }
 
-  /** The set belongs to a session from now on, and outlives its reader. */
+  /** The set belongs to a session from now on, and outlives its fetch. */
   retain(): void {
     this.#isRetained = true
   }
@@ -165,15 +165,15 @@ export class FetchSet {
   /** The session has ended. A request that is still waiting keeps its subscriptions until it detaches. */
   release(): void {
     this.#isRetained = false
-    if (this.#reader === undefined) this.suspend()
+    if (this.#active === undefined) this.suspend()
   }
 
-  attach(reader: SetReader): void {
-    this.#reader = reader
+  attach(fetch: ActiveFetch): void {
+    this.#active = fetch
   }
 
   detach(): void {
-    this.#reader = undefined
+    this.#active = undefined
     if (this.#isRetained) this.subscribe()
     else this.suspend()
   }

@@ -6,7 +6,8 @@ import type { fetch } from '../../protocol/messages/fetch.ts'
 import { AclOperation } from '../../security/rights.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import { recordBytesOf } from '../fetch/fetch-entry.ts'
-import { FetchOperation, type FetchSource } from '../fetch/fetch-operation.ts'
+import { FetchOperation } from '../fetch/fetch-operation.ts'
+import type { FetchSource } from '../fetch/fetch-reader.ts'
 import { type FetchResponse, FetchResponseBuilder } from '../fetch/fetch-response.ts'
 import type { FetchConsumer } from '../fetch/fetch-scope.ts'
 import type { FetchSession } from '../fetch/fetch-sessions.ts'
@@ -18,6 +19,8 @@ import { PartitionFinder } from './find-partition.ts'
 type Request = RequestOf<typeof fetch>
 
 const READ_COMMITTED = 1
+/** Responses of this size fit into the pool of read buffers. Only a session rotates its partitions, so only there it starves none. */
+const SESSION_TARGET_BYTES = 8 * 1024 * 1024
 
 export class FetchHandler implements ApiHandler<Request, FetchResponse> {
   readonly notes =
@@ -27,7 +30,8 @@ export class FetchHandler implements ApiHandler<Request, FetchResponse> {
     'A consumer that sets `client.rack` fetches from an in-sync replica in its rack (KIP-392); only ' +
     'the leader reports `OFFSET_OUT_OF_RANGE` or a diverging epoch. A follower that does not serve a consumer ' +
     'redirects it to the leader. Kafka brokers cannot replicate from a Chronik node. The fetch sessions ' +
-    'of a node hold at most 1,000,000 partitions; beyond that, consumers fetch without a session.'
+    'of a node hold at most 1,000,000 partitions; beyond that, consumers fetch without a session. A response in a ' +
+    'session takes records from no further partition once it has both 8 MiB and `fetch.min.bytes`.'
   readonly #services: Services
 
   constructor(services: Services) {
@@ -80,6 +84,10 @@ class FetchCall implements FetchSource {
       remoteWaitMs: config['remote.fetch.max.wait.ms'],
       minBytes: Math.min(request.minBytes, maxBytes),
       maxBytes,
+      targetBytes:
+        session.state === 'sessionless'
+          ? Infinity
+          : Math.max(SESSION_TARGET_BYTES, request.minBytes),
       readCommitted,
     }
     this.#services = services

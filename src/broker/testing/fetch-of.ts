@@ -12,6 +12,7 @@ const LIMITS: FetchLimits = {
   remoteWaitMs: 60_000,
   minBytes: 1,
   maxBytes: 1 << 20,
+  targetBytes: Infinity,
   readCommitted: false,
 }
 

@@ -1,0 +1,150 @@
+// Reads the pending entries of a set in order, within the byte limits of one response, and leaves the results in the entries.
+
+import { asOffset } from '../../base/brand.ts'
+import { failedFetch, type FetchAnswer, type FetchRequest } from '../../partition/fetch.ts'
+import type { Partition } from '../../partition/partition.ts'
+import type { ErrorCode } from '../../protocol/error-codes.ts'
+import { type FetchEntry, recordBytesOf, release } from './fetch-entry.ts'
+import type { FetchSet } from './fetch-set.ts'
+import { RemoteFetch } from './remote-fetch.ts'
+import type { ReplicaSelector } from './replica-selector.ts'
+import { ResponseBudget } from './response-budget.ts'
+
+export interface ReadLimits {
+  readonly maxBytes: number
+  /** No further partition is read once the response has this size. */
+  readonly targetBytes: number
+  readonly readCommitted: boolean
+}
+
+export interface Finder {
+  find(entry: FetchEntry): Partition | ErrorCode
+}
+
+/** The partitions as one consumer sees them. */
+export interface FetchSource {
+  /** Undefined: only leaders serve. */
+  readonly selector?: ReplicaSelector | undefined
+  /** Invalidates the set if something has changed that its partitions do not report. */
+  revalidate(): void
+  /** Looks up and authorizes; valid until the caller yields. */
+  finder(): Finder
+}
+
+/** Undefined: done without waiting. */
+export type Step = Promise<void> | undefined
+
+export class FetchReader {
+  readonly #set: FetchSet
+  readonly #limits: ReadLimits
+  readonly #source: FetchSource
+  readonly #onRemoteArrived: () => void
+  #remote: RemoteFetch | undefined
+  #isCancelled = false
+
+  constructor(set: FetchSet, limits: ReadLimits, source: FetchSource, onRemoteArrived: () => void) {
+    this.#set = set
+    this.#limits = limits
+    this.#source = source
+    this.#onRemoteArrived = onRemoteArrived
+  }
+
+  /** Undefined unless a partition is read from tiered storage. */
+  get remote(): RemoteFetch | undefined {
+    return this.#remote
+  }
+
+  readPending(): Step {
+    this.#source.revalidate()
+    this.#set.sortPending()
+    return this.#readFrom(0, new ResponseBudget(this.#limits))
+  }
+
+  read(
+    partition: Partition,
+    entry: FetchEntry,
+    maxBytes: number,
+    minOneBatch: boolean,
+  ): FetchAnswer | Promise<FetchAnswer> {
+    const { selector } = this.#source
+    const request: FetchRequest = {
+      fetchOffset: asOffset(entry.fetchOffset),
+      currentLeaderEpoch: entry.currentLeaderEpoch,
+      lastFetchedEpoch: entry.lastFetchedEpoch,
+      readCommitted: this.#limits.readCommitted,
+      maxBytes,
+      minOneBatch,
+    }
+    return selector === undefined ? partition.fetch(request) : selector.fetch(partition, request)
+  }
+
+  /** Remote records are kept for the next `readPending`. */
+  discard(entry: FetchEntry): void {
+    if (entry.answer !== this.#remote?.answerOf(entry)) release(entry.answer)
+    entry.answer = undefined
+  }
+
+  /** Reads in flight no longer touch the set, which the session's next request may be using. */
+  cancel(): void {
+    this.#isCancelled = true
+    for (const entry of this.#set.pending) this.discard(entry)
+  }
+
+  /** Continues synchronously until it depends on a disk read. */
+  #readFrom(first: number, budget: ResponseBudget): Step {
+    const { pending } = this.#set
+    const finder = this.#source.finder()
+    const inFlight: Promise<void>[] = []
+    let next = first
+    try {
+      for (; next < pending.length; next++) {
+        const entry = pending[next]!
+        if (entry.isCaughtUp(this.#limits.readCommitted)) continue
+        const limit = budget.limitFor(entry.maxBytes, this.#remote?.reservedBytes ?? 0)
+        if (limit === undefined) break
+        const reading = this.#readEntry(entry, finder.find(entry), limit, budget)
+        if (reading !== undefined) inFlight.push(reading)
+      }
+    } catch (error) {
+      // A read in flight may fail too, and must not be left without a handler.
+      inFlight.push(Promise.reject(error))
+    }
+    return inFlight.length === 0 ? undefined : this.#resumeAfter(inFlight, next, budget)
+  }
+
+  async #resumeAfter(reads: Promise<void>[], next: number, budget: ResponseBudget): Promise<void> {
+    await Promise.all(reads)
+    if (!this.#isCancelled) await this.#readFrom(next, budget)
+  }
+
+  #readEntry(
+    entry: FetchEntry,
+    partition: Partition | ErrorCode,
+    limit: number,
+    budget: ResponseBudget,
+  ): Step {
+    const isFound = typeof partition !== 'number'
+    this.#set.beginRead(entry, isFound ? partition : undefined)
+    entry.readableBytes = 0
+    entry.answer = isFound ? this.#remote?.answerOf(entry) : failedFetch(partition)
+    if (!isFound || entry.answer !== undefined) return undefined
+    budget.beginRead(limit)
+    // KIP-74: the first batch is returned even if it exceeds the limits, so that it cannot block the consumer.
+    const answer = this.read(partition, entry, limit, budget.isEmpty)
+    if (answer instanceof Promise) return answer.then(this.#accept.bind(this, entry, limit, budget))
+    this.#accept(entry, limit, budget, answer)
+    return undefined
+  }
+
+  #accept(entry: FetchEntry, limit: number, budget: ResponseBudget, answer: FetchAnswer): void {
+    if (this.#isCancelled) return release(answer)
+    entry.answer = answer
+    budget.endRead(limit, recordBytesOf(answer))
+    if (answer.readElsewhere !== undefined) {
+      this.#remote ??= new RemoteFetch(this.#limits.maxBytes, this.#onRemoteArrived)
+      this.#remote.begin(entry, answer)
+    } else if (limit < entry.maxBytes && answer.records === undefined && !budget.isEmpty) {
+      if (entry.hasMoreAfter(answer, this.#limits.readCommitted)) budget.markFull()
+    }
+  }
+}

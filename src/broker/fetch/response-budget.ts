@@ -1,0 +1,50 @@
+// Divides the bytes of one Fetch response among its partitions, and decides which disk reads may overlap.
+
+/** Bounds what one fetch takes of the thread pool, which the journal also needs. */
+const READS_IN_FLIGHT_MAX = 4
+
+export class ResponseBudget {
+  readonly #maxBytes: number
+  readonly #targetBytes: number
+  #bytes = 0
+  /** The limits of the reads in flight. */
+  #reservedBytes = 0
+  #readsInFlight = 0
+  #isFull = false
+
+  constructor(limits: { readonly maxBytes: number; readonly targetBytes: number }) {
+    this.#maxBytes = limits.maxBytes
+    this.#targetBytes = limits.targetBytes
+  }
+
+  get isEmpty(): boolean {
+    return this.#bytes === 0
+  }
+
+  /** The limit of the next read. Undefined: it depends on the reads in flight. `remoteBytes` are set aside for tiered storage. */
+  limitFor(partitionMaxBytes: number, remoteBytes: number): number | undefined {
+    const taken = this.#bytes + this.#reservedBytes
+    const left =
+      this.#isFull || taken >= this.#targetBytes ? 0 : this.#maxBytes - remoteBytes - taken
+    const mayOverlap =
+      !this.isEmpty && left >= partitionMaxBytes && this.#readsInFlight < READS_IN_FLIGHT_MAX
+    if (this.#readsInFlight > 0 && !mayOverlap) return undefined
+    return Math.max(0, Math.min(partitionMaxBytes, left))
+  }
+
+  beginRead(limit: number): void {
+    this.#readsInFlight++
+    this.#reservedBytes += limit
+  }
+
+  endRead(limit: number, bytes: number): void {
+    this.#readsInFlight--
+    this.#reservedBytes -= limit
+    this.#bytes += bytes
+  }
+
+  /** A batch did not fit into the rest. Otherwise every later partition would be read from disk, only to be discarded. */
+  markFull(): void {
+    this.#isFull = true
+  }
+}
