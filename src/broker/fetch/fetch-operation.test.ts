@@ -130,3 +130,22 @@ test('after the first records, four disk reads overlap', async (t) => {
   disk.resolve()
   assert.equal((await running).filter(({ records }) => records?.bytes === bytes).length, 10)
 })
+
+test('a session misses no record that came while it was suspended, or whose response was withheld', async (t) => {
+  const { partition } = fixture()
+  const { set, begin } = fetchOf(t, [partition], { maxWaitMs: 0 })
+  const poll = async (end: 'commit' | 'abort') => {
+    const operation = begin()
+    await operation.run()
+    const offsets = set.pending.map(({ answer }) => answer?.records?.next)
+    operation[end]()
+    return offsets
+  }
+  set.retain()
+  await poll('commit')
+  assert.deepEqual(await poll('commit'), [])
+  set.suspend()
+  await produced(partition, batchOf(['a'])).completed
+  assert.deepEqual(await poll('abort'), [1])
+  assert.deepEqual(await poll('commit'), [1])
+})

@@ -11,6 +11,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ResponseOf } from '../../protocol/message.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import type { ReplicatedLogDouble } from '../../replicated/testing/double.ts'
+import type { Authorizer } from '../../security/authorizer.ts'
 import { batchOf, fetchRequest, rigFor, valuesIn } from '../testing/requests.ts'
 
 type Response = ResponseOf<typeof APIS.Fetch>
@@ -38,17 +39,21 @@ const listed = ({ topic, partition, fetchOffset }: Assigned) => ({
 
 async function clusterOf(t: TestContext, partitions: number) {
   const denied = new Set<string>()
-  const allows = t.mock.fn(
-    (_a: unknown, _o: unknown, _r: unknown, name: string) => !denied.has(name),
-  )
+  const authorized: string[] = []
+  const allows: Authorizer['allows'] = (_asker, _operation, _resource, name) => {
+    authorized.push(name)
+    return !denied.has(name)
+  }
   const configs = {
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   }
   const rig = await rigFor(t, { configs, authorizer: { allows, allowsAny: () => true } })
+  // Time stands still: a connection that is redirected for five seconds would be closed.
+  rig.env.clock.monotonicMs = () => 0
   for (const topic of TOPICS) await rig.createTopic(topic, { partitions })
   const logOf = (topic: string, index: number) =>
     rig.broker.partitions.get(topic, index)?.log as ReplicatedLogDouble | undefined
-  return { rig, client: await rig.connect(), denied, allows, logOf }
+  return { rig, client: await rig.connect(), denied, authorized, logOf }
 }
 
 type Cluster = Awaited<ReturnType<typeof clusterOf>>
@@ -142,17 +147,17 @@ async function idleSession(t: TestContext, count: number) {
 }
 
 test('one new record costs one read and one authorization, and no subscription', async (t) => {
-  const { poll, untilWaiting, logOf, allows } = await idleSession(t, 50)
+  const { poll, untilWaiting, logOf, authorized } = await idleSession(t, 50)
   const read = t.mock.method(Partition.prototype, 'fetch')
   const subscribe = t.mock.method(Partition.prototype, 'addListener')
-  allows.mock.resetCalls()
+  authorized.length = 0
   const polling = poll(1)
   await untilWaiting()
   logOf('a', 17)!.append(batchOf(['x']))
   const rows = rowsOf(await polling).map((row) => [row.partitionIndex, valuesIn(row.records)])
   assert.deepEqual(rows, [[17, ['0:x']]])
   assert.deepEqual(
-    [read, allows, subscribe].map(({ mock }) => mock.callCount()),
+    [read.mock.callCount(), authorized.length, subscribe.mock.callCount()],
     [1, 1, 0],
   )
 })

@@ -1,6 +1,6 @@
 // Divides the bytes of one Fetch response among its partitions, and decides which disk reads may overlap.
 
-/** Bounds what one fetch takes of the thread pool, which the journal also needs. */
+/** Bounds what one fetch takes of the disk's read queue, which all consumers share. */
 const READS_IN_FLIGHT_MAX = 4
 
 export class ResponseBudget {

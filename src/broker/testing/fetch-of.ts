@@ -33,13 +33,15 @@ export function fetchOf(
   }
   const set = new FetchSet()
   partitions.forEach((topic, partition) => set.add(topic, { ...position, partition }))
-  const operation = new FetchOperation({
-    services: { env, longPolls },
-    set,
-    limits: { ...LIMITS, ...limits },
-    source: { revalidate: () => {}, finder: () => ({ find: ({ index }) => partitions[index]! }) },
-  })
+  const begin = () =>
+    new FetchOperation({
+      services: { env, longPolls },
+      set,
+      limits: { ...LIMITS, ...limits },
+      source: { revalidate: () => {}, finder: () => ({ find: ({ index }) => partitions[index]! }) },
+    })
+  const operation = begin()
   const answers = () => set.pending.flatMap(({ answer }) => answer ?? [])
   const run = () => operation.run()?.then(answers) ?? answers()
-  return { fetch: { run, abort: () => operation.abort() }, longPolls }
+  return { fetch: { run, abort: () => operation.abort() }, longPolls, set, begin }
 }
