@@ -7,6 +7,7 @@ import type { Cluster } from '../client/cluster.ts'
 import { retrying } from '../client/retrying.ts'
 import { SCHEMAS_TOPIC } from '../controller/internal-topics.ts'
 import type { MetadataState } from '../controller/metadata-state.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
 import type { Sealer } from '../security/sealed.ts'
 import {
   type ChosenTopic,
@@ -68,10 +69,15 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
   const there = await retrying(cluster, { timeoutMs }, () => cluster.refresh('all'))
   // Metadata lists only the nodes that are up, and replicas are placed on the others too.
   const placed = there.topics.flatMap(({ partitions }) => partitions.flatMap((one) => one.replicas))
-  const nodes = new Set([...there.nodes.map(({ id }) => id), ...placed]).size
+  const brokers = new Set([...there.nodes.map(({ id }) => id), ...placed]).size
+  const existing = new Set(there.topics.map(({ name }) => name))
+  const sample = chooseTopics(metadata, options, brokers).chosen.find(
+    ({ name }) => !existing.has(name),
+  )
+  const nodes =
+    sample === undefined ? brokers : await replicationFactorMax(cluster, sample, brokers)
   const { chosen, problems } = chooseTopics(metadata, options, nodes)
   if (problems.length > 0) throw new RestoreRefused(problems)
-  const existing = new Set(there.topics.map(({ name }) => name))
   const { begun, complete, skipped, conflicts } = await classify(
     cluster,
     chosen.filter(({ name }) => existing.has(name)),
@@ -170,4 +176,18 @@ async function validate(
     } else refusals.push(error.explanation)
   }
   return { missing, refusals, leftOut }
+}
+
+/** Metadata does not say which brokers are shards of one machine, so the controller is asked to validate a topic. */
+async function replicationFactorMax(
+  cluster: Cluster,
+  sample: ChosenTopic,
+  brokers: number,
+): Promise<number> {
+  for (let replicationFactor = brokers; replicationFactor > 1; replicationFactor--) {
+    const probe = { ...sample, partitions: 1, configs: {}, replicationFactor }
+    const [refusal] = await makeTopics(cluster, [probe], true)
+    if (refusal?.error.code !== ErrorCode.INVALID_REPLICATION_FACTOR) return replicationFactor
+  }
+  return 1
 }
