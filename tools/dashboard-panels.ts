@@ -147,7 +147,7 @@ const replication: Row = {
   panels: [
     chart('Partitions led', 'short', 'By node; balanced while all nodes are up.', {
       expr: `chronik_partitions_led{${at}}`,
-      legend: '{{instance}}',
+      legend: '{{instance}} {{shard}}',
     }),
     chart(
       'Replicas behind',
@@ -181,7 +181,7 @@ const replication: Row = {
       'Replicas that may have lost data, and cannot vote until they have recovered.',
       {
         expr: `chronik_suspect_replicas{${at}}`,
-        legend: '{{instance}}',
+        legend: '{{instance}} {{shard}}',
       },
     ),
   ],
@@ -234,11 +234,11 @@ const disk: Row = {
     ),
     chart('Bytes per fsync', 'bytes', 'The average size of a group commit.', {
       expr: `${rate('chronik_journal_group_bytes_sum')} / ${rate('chronik_journal_group_bytes_count')}`,
-      legend: '{{instance}}',
+      legend: '{{instance}} {{shard}}',
     }),
     chart('Free', 'percentunit', 'In the file system of the data directory.', {
       expr: `chronik_disk_free_bytes{${at}} / chronik_disk_size_bytes`,
-      legend: '{{instance}}',
+      legend: '{{instance}} {{shard}}',
     }),
     chart('Topic size', 'bytes', 'The total of all replicas on the selected nodes.', {
       expr: `sum by (topic) (chronik_partition_bytes{${at}, topic=~"$topic"})`,
@@ -285,11 +285,14 @@ const transactions: Row = {
       'Oldest open transaction',
       's',
       'How long the last stable offset has been held back, in the partitions that a node leads.',
-      { expr: `chronik_partitions_oldest_transaction_age_seconds{${at}}`, legend: '{{instance}}' },
+      {
+        expr: `chronik_partitions_oldest_transaction_age_seconds{${at}}`,
+        legend: '{{instance}} {{shard}}',
+      },
     ),
     chart('Open transactions', 'short', 'By coordinator.', {
       expr: `chronik_transactions_open{${at}}`,
-      legend: '{{instance}}',
+      legend: '{{instance}} {{shard}}',
     }),
     chart(
       'Marker latency',
@@ -303,7 +306,7 @@ const transactions: Row = {
       'By coordinator; chronik.transactional.ids.max limits them.',
       {
         expr: `chronik_transactional_ids{${at}}`,
-        legend: '{{instance}}',
+        legend: '{{instance}} {{shard}}',
       },
     ),
   ],
@@ -361,11 +364,11 @@ const processes: Row = {
   panels: [
     chart('Processor', 'short', 'Cores in use.', {
       expr: rate('process_cpu_seconds_total'),
-      legend: '{{instance}}',
+      legend: '{{instance}} {{shard}}',
     }),
     chart('Memory', 'bytes', 'Resident memory (RSS) of the process.', {
       expr: `process_resident_memory_bytes{${at}}`,
-      legend: '{{instance}}',
+      legend: '{{instance}} {{shard}}',
     }),
     chart(
       'Event loop',
@@ -375,7 +378,7 @@ const processes: Row = {
     ),
     chart('File descriptors', 'percentunit', 'Open file descriptors, as a share of the limit.', {
       expr: `process_open_fds{${at}} / process_max_fds`,
-      legend: '{{instance}}',
+      legend: '{{instance}} {{shard}}',
     }),
     chart(
       'Backpressure',
@@ -388,7 +391,7 @@ const processes: Row = {
     ),
     chart('Up for', 's', 'Time since the process started.', {
       expr: `time() - process_start_time_seconds{${at}}`,
-      legend: '{{instance}}',
+      legend: '{{instance}} {{shard}}',
     }),
   ],
 }

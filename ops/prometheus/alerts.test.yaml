@@ -139,6 +139,22 @@ tests:
           - { labels: '{alertname="ChronikNodeNotReady", job="chronik-ill", instance="a"}', value: 1 }
           - { labels: '{alertname="ChronikLinkDown", job="chronik-ill", instance="a"}', value: 1 }
 
+  - name: the shards of a machine raise one alert
+    interval: 1m
+    input_series:
+      - { series: 'chronik_shard_up{job="chronik", instance="a", shard="0"}', values: 1x10 }
+      - { series: 'chronik_shard_up{job="chronik", instance="a", shard="2"}', values: 0x10 }
+      - { series: 'chronik_shard_up{job="chronik", instance="a", shard="3"}', values: 0x10 }
+      - { series: 'chronik_peer_up{job="chronik", instance="a", shard="0", node="3"}', values: 0x10 }
+      - { series: 'chronik_storage_full{job="chronik", instance="a", shard="0"}', values: 1x10 }
+      - { series: 'chronik_storage_full{job="chronik", instance="a", shard="1"}', values: 1x10 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="ChronikShardDown"}', value: 1 }
+          - { labels: '{alertname="ChronikDiskFull"}', value: 1 }
+
   - name: leaders change again and again
     interval: 1m
     input_series:
