@@ -1,0 +1,101 @@
+// How many shards run, on which ports, and which starts are refused.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asNodeId } from '../../base/brand.ts'
+import { writeMemberFile } from '../../cluster/membership/member-file.ts'
+import { Simulation } from '../../env/sim/simulation.ts'
+import { shardDirectory } from './directories.ts'
+import { autoShardCount, shardOptions } from './layout.ts'
+import { planMachine } from './start-machine.ts'
+import { optionsOf } from './testing/options.ts'
+
+const GIB = 2 ** 30
+
+/** Shard i is node i + 1. Only shard 0 knows of `removed`. */
+function plan(
+  sets: readonly string[],
+  stored: readonly number[] = [],
+  removed: readonly number[] = [],
+) {
+  const simulation = new Simulation(1)
+  const env = simulation.host('machine').boot()
+  const work = async () => {
+    for (const index of stored) {
+      const path = shardDirectory('/data', index)
+      const list = {
+        clusterId: 'c',
+        members: [],
+        removed: index === 0 ? removed.map(asNodeId) : [],
+      }
+      await env.disk.makeDirectory(path)
+      await writeMemberFile(env.disk, path, { nodeId: asNodeId(index + 1), peers: [], list })
+    }
+    const world = { say: () => {}, container: undefined }
+    return planMachine(optionsOf(...sets), env, world, () => ({ cores: 2, memoryBytes: 8 * GIB }))
+  }
+  return simulation.settle(work())
+}
+
+test('auto is limited by cores, memory and the size of a cluster', () => {
+  const count = (cores: number, gib: number, founders = 1) =>
+    autoShardCount({ cores, memoryBytes: gib * GIB }, founders)
+  assert.deepEqual(
+    [count(8, 64), count(2.5, 64), count(0.5, 64), count(8, 2), count(96, 512), count(96, 512, 7)],
+    [8, 2, 1, 2, 16, 8],
+  )
+})
+
+test('all Kafka and Raft ports follow those of shard 0', async () => {
+  const sets = [
+    'listeners=A://0.0.0.0:9092,B://h:0',
+    'advertised.listeners=A://h:30000',
+    'raft=0.0.0.0:9192',
+  ]
+  const { options } = (await plan([...sets, 'shards=3', 'peers=1@h:9192,2@i:9192']))!
+  assert.partialDeepStrictEqual(
+    shardOptions(options, { index: 2, nodeId: undefined, machine: '1' }),
+    {
+      dataDir: '/data/shard-2',
+      http: undefined,
+      listeners: [{ port: 9094, advertisedPort: 30_002 }, { port: 0 }],
+      cluster: {
+        raft: { port: 9194 },
+        advertisedRaft: { host: 'h', port: 9194 },
+        join: [{ host: 'h', port: 9192 }, { host: 'i' }],
+      },
+    },
+  )
+})
+
+test('a standalone machine has Raft ports on loopback, with a secret', async () => {
+  const { cluster } = (await plan(['shards=2', 'listeners=10.0.0.1:9092']))!.options
+  assert.deepEqual(cluster.raft, { host: '127.0.0.1', port: 9192 })
+  assert.equal(cluster.secret?.length, 44)
+})
+
+test('colliding ports and bad counts are usage errors', async () => {
+  for (const [message, ...sets] of [
+    [/listener A .* h:9092-9094, which overlaps listener B/, 'listeners=A://h:9092,B://h:9094'],
+    [/overlaps HTTP/, 'http=0.0.0.0:9093'],
+    [/overlaps Raft/, 'raft=127.0.0.1:9090'],
+    [/overlaps node 2/, 'peers=1@h:9192,2@h:9193'],
+    [/--advertised-kafka/, 'listeners=A://h:1,B://h:9', 'advertised.listeners=A://x:1,B://x:2'],
+    [/highest port/, 'listeners=h:65534'],
+  ] as const) {
+    await assert.rejects(plan(['shards=3', ...sets]), { message, exitCode: 2 })
+  }
+  for (const text of ['0', '65', '1.5', 'all'])
+    assert.throws(() => optionsOf(`shards=${text}`), /from 1 to 64, or auto/)
+})
+
+test('a shard is left out only after its removal', async () => {
+  await assert.rejects(plan([], [0, 1, 2]), /start with --shards 3/)
+  await assert.rejects(plan(['shards=2'], [0, 1, 2], [2]), /first remove node 3 \(shard 2\)/)
+  assert.equal((await plan(['shards=auto'], [0, 1, 2]))?.count, 3)
+  assert.equal(await plan([], [0, 1, 2], [2, 3]), undefined)
+})
+
+test('an empty shard 0 founds no cluster beside the other shards', async () => {
+  await assert.rejects(plan(['shards=2'], [1]), /the data of shard 0 is missing/)
+})
