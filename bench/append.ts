@@ -12,6 +12,7 @@
 //                     each node, and the next when all are acknowledged and fetched, so that batching depends little on other load.
 //   --nodes N         1 or 3 (3)
 //   --apart           one process per node, as in production; by default they share one, which warms up three times as fast
+//   --config K=V      a broker config; may be repeated
 //   --profile FILE    writes a CPU profile of the first process, and prints its most expensive functions
 //   --allocations     prints the functions that allocate most
 
@@ -37,6 +38,7 @@ const { values: options } = commandLine(import.meta.filename, {
     rate: { type: 'string', default: '0' },
     nodes: { type: 'string', default: '3' },
     apart: { type: 'boolean', default: false },
+    config: { type: 'string', multiple: true, default: [] },
     profile: { type: 'string' },
     allocations: { type: 'boolean', default: false },
   },
@@ -64,6 +66,7 @@ const nodeIds = Array.from({ length: nodes }, (_, i) => i + 1)
 const idsByProcess = options.apart ? nodeIds.map((id) => [id]) : [nodeIds]
 const firstPort = await freePorts(2 * nodes)
 const directory = mkdtempSync(path.join(tmpdir(), 'chronik-append-'))
+const config = Object.fromEntries(options.config.map((pair) => pair.split('=')))
 prepareThreads()
 const execArgv = ['--max-semi-space-size=16', ...process.execArgv]
 const children = idsByProcess.map(() =>
@@ -73,7 +76,14 @@ const askAll = (command: (index: number) => Command): Promise<Counts[]> =>
   Promise.all(children.map((child, index) => ask(child, command(index))))
 
 try {
-  await askAll((i) => ({ kind: 'start', ids: idsByProcess[i]!, nodes, firstPort, directory }))
+  await askAll((i) => ({
+    kind: 'start',
+    ids: idsByProcess[i]!,
+    nodes,
+    firstPort,
+    directory,
+    config,
+  }))
   const load = await KeyedLoad.open({
     port: firstPort,
     nodes,

@@ -18,6 +18,7 @@ interface Start {
   /** The Kafka ports come first, then the Raft ports. */
   readonly firstPort: number
   readonly directory: string
+  readonly config: Readonly<Record<string, string>>
 }
 
 interface Measure {
@@ -41,12 +42,13 @@ function countCalls(prototype: object, method: string, nameOf: (args: unknown[])
   })
 }
 
-async function start({ ids, nodes, firstPort, directory }: Start): Promise<void> {
+async function start({ ids, nodes, firstPort, directory, config }: Start): Promise<void> {
   const raftOf = (nodeId: number) => ({ nodeId, host, port: firstPort + nodes + nodeId - 1 })
   const peers = Array.from({ length: nodes }, (_, i) => raftOf(i + 1))
   const started = ids.map((nodeId) =>
     Chronik.start({
       nodeId,
+      config,
       dataDir: `${directory}/${nodeId}`,
       listeners: [{ name: 'PLAINTEXT', host, port: firstPort + nodeId - 1 }],
       ...(nodes > 1 && { cluster: { raft: raftOf(nodeId), peers } }),

@@ -143,6 +143,7 @@ export class Broker {
         inFlightRequestsMax: config['queued.max.requests'],
         inFlightBytesMax: config['chronik.connection.inflight.bytes.max'],
         heldBytesMax: HELD_BYTES_MAX,
+        coalesceMsMax: config['chronik.produce.coalesce.ms'],
       },
     }
     this.#logins = new ListenerLogins(env, controller)

@@ -104,6 +104,7 @@ export interface RequestOrigin extends Pick<
   | 'connectedAtMs'
   | 'login'
   | 'isMisrouted'
+  | 'onKeyedProduce'
   | 'onConnectionClosed'
 > {
   /** Called when a request that was not accepted at its start is accepted, ahead of its answer. */
@@ -314,6 +315,7 @@ export class Dispatcher {
       login: from.login,
       charge: from.limits?.charge(clientId, header.apiKey === PRODUCE_KEY ? frame.length : 0),
       connectedAtMs: from.connectedAtMs,
+      onKeyedProduce: from.onKeyedProduce,
       isMisrouted: from.isMisrouted,
       onConnectionClosed: from.onConnectionClosed,
     }

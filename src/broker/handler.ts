@@ -51,6 +51,8 @@ export interface RequestContext extends Asker {
   readonly connectedAtMs: number
   /** True if the client has ignored redirects to another node for seconds. */
   readonly isMisrouted: () => boolean
+  /** Reports an acknowledged produce request for several partitions, outside a transaction (`produce-coalescer.ts`). */
+  readonly onKeyedProduce?: (() => void) | undefined
   /** Calls back once if the connection closes; returns the function that takes the callback off again. */
   onConnectionClosed(callback: () => void): () => void
 }

@@ -289,6 +289,15 @@ export const brokerConfigs = {
       'The maximum size of the in-flight requests of one connection. When a connection reaches its limit of in-flight ' +
       'bytes, the node stops reading from the socket (backpressure).',
   }),
+  'chronik.produce.coalesce.ms': intConfig({
+    default: 15,
+    min: 0,
+    max: 100,
+    documentation:
+      'The longest time that a small produce request waits for the next ones of its connection, so that up to three ' +
+      'share their fsyncs and replication. It applies to producers that stream requests for several partitions each ' +
+      'without waiting for responses, and trades their latency for CPU time. With 0, every request starts immediately.',
+  }),
   'chronik.inflight.bytes.max': intConfig({
     default: 256 * MIB,
     min: 1024,

@@ -13,6 +13,7 @@ import { ClientSession } from './client-session.ts'
 import { isUnacknowledgedProduce } from './closed-backlog.ts'
 import type { ClientConnectionOptions } from './connection-options.ts'
 import { MisroutedClient } from './misrouted-client.ts'
+import { ProduceCoalescer } from './produce-coalescer.ts'
 import type { RequestBudget } from './request-budget.ts'
 import { RequestQueue } from './request-queue.ts'
 import { type InFlight, ResponseQueue } from './response-queue.ts'
@@ -30,6 +31,7 @@ export class ClientConnection {
   readonly #requests: RequestQueue
   readonly #responses: ResponseQueue
   readonly #backpressure: Backpressure
+  readonly #coalescer: ProduceCoalescer
   readonly #misrouted = new MisroutedClient()
   /** Throttles a client that has exceeded its quota. */
   readonly #mute: Mute | undefined
@@ -45,11 +47,14 @@ export class ClientConnection {
   #lastActiveMs: number
 
   constructor(options: ClientConnectionOptions) {
-    const { connection, clock, limits } = options
+    const { connection, clock, timers, limits } = options
     this.#options = options
     this.remoteHost = connection.remote.host
     this.#lastActiveMs = clock.monotonicMs()
+    const holdMsMax = limits.coalesceMsMax
+    this.#coalescer = new ProduceCoalescer({ clock, timers, holdMsMax, onTimeout: this.#pump })
     this.session = new ClientSession(options, {
+      onKeyedProduce: this.#coalescer.onKeyedProduce,
       onAccepted: () => {
         this.#unaccepted = undefined
         this.#pump()
@@ -71,6 +76,8 @@ export class ClientConnection {
     connection.start({
       onData: (chunk) => {
         this.#receive(chunk)
+        if (this.#hasCapacity) this.#coalescer.onData(chunk.length, this.#requests)
+        else this.#coalescer.release()
         this.#pump()
       },
       room: (bytesMin) => this.#requests.lendBuffer(bytesMin),
@@ -108,6 +115,7 @@ export class ClientConnection {
 
   /** Starts no more requests, and closes once the in-flight ones have completed. */
   finish(): void {
+    this.#startHeldRequests()
     this.#intake = 'finishing'
     if (this.#responses.isEmpty) this.close()
   }
@@ -144,7 +152,7 @@ export class ClientConnection {
   /** Starts the requests that may start, then pauses or resumes the socket. */
   readonly #pump = (): void => {
     // A request that completes at once calls this again; the loop below continues instead.
-    if (this.#isPumping) return
+    if (this.#isPumping || this.#coalescer.isHolding) return
     this.#isPumping = true
     const requests = this.#requests
     for (let frame = requests.next; frame !== undefined; frame = requests.next) {
@@ -161,6 +169,12 @@ export class ClientConnection {
     else this.#pause()
   }
 
+  #startHeldRequests(): void {
+    if (!this.#coalescer.isHolding) return
+    this.#coalescer.release()
+    this.#pump()
+  }
+
   #pause(): void {
     this.#requests.awaitBudget(this.#pump)
     const isQueueing =
@@ -172,6 +186,7 @@ export class ClientConnection {
   }
 
   #start(frame: Uint8Array, budget: RequestBudget): void {
+    this.#coalescer.onRequestStarting()
     const request = this.#responses.add(frame, budget)
     const respond = (answer: Answer): void => this.#complete(request, answer)
     let started: Started
@@ -217,6 +232,7 @@ export class ClientConnection {
   }
 
   #onSocketClosed(unread: Uint8Array | undefined): void {
+    this.#startHeldRequests()
     if (unread !== undefined) this.#receive(unread)
     if (!this.#isOpen || this.#intake === 'finishing') return this.#end()
     const backlog = this.#requests.queued.filter(isUnacknowledgedProduce)
@@ -238,6 +254,7 @@ export class ClientConnection {
   #end(): void {
     if (this.#state === 'closed') return
     this.#state = 'closed'
+    this.#coalescer.release()
     this.#releaseBacklog?.()
     this.#backpressure.reportThrottledTime()
     this.#mute?.cancel()

@@ -6,7 +6,10 @@ import type { Answer, RequestOrigin, RequestTaker, Started } from '../dispatcher
 import type { Login } from '../login/login.ts'
 import type { ClientConnectionOptions } from './connection-options.ts'
 
-export interface SessionHooks extends Pick<RequestOrigin, 'onAccepted' | 'isMisrouted'> {
+export interface SessionHooks extends Pick<
+  RequestOrigin,
+  'onAccepted' | 'isMisrouted' | 'onKeyedProduce'
+> {
   readonly onAuthenticationFailed: () => void
 }
 
@@ -39,6 +42,7 @@ export class ClientSession {
       login: sasl?.login,
       limits: sasl === undefined ? options.quotas?.of(principal) : undefined,
       onAccepted: hooks.onAccepted,
+      onKeyedProduce: hooks.onKeyedProduce,
       isMisrouted: hooks.isMisrouted,
       onConnectionClosed: (callback) => {
         const placed = this.#closeListeners.add(callback)

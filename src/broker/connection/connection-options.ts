@@ -20,6 +20,8 @@ export interface ConnectionLimits {
   readonly inFlightBytesMax: number
   /** Bytes of responses that wait for an earlier one, per connection. */
   readonly heldBytesMax: number
+  /** chronik.produce.coalesce.ms */
+  readonly coalesceMsMax: number
 }
 
 export interface ClientConnectionOptions {

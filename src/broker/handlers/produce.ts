@@ -67,6 +67,8 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
       const denied = ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
       return acks === 0 ? CLOSE_CONNECTION : this.failed(request, denied)
     }
+    const isKeyed = operation.batches.length > 1 && acks !== 0 && transactionalId === null
+    if (isKeyed) context.onKeyedProduce?.()
     operation.resolve()
     if (!operation.batches.some(needsPreparation)) return this.#append(operation)
     return prepare(this.#shared.services, operation, transactionalId ?? '', (prepared) =>
