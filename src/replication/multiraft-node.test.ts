@@ -366,6 +366,8 @@ test('many groups begin their elections in turns, so that heartbeats come throug
   const opening = Array.from({ length: 150 }, (_, i) => cluster.opening(asLogId(`group-${i}`)))
   await cluster.simulation.settle(Promise.all(opening))
   await cluster.pass(5_000)
+  // A connection that outlived the partition would deliver all earlier requests at once.
+  await cluster.until(() => cluster.node.cluster.bootIdOf(two) === undefined)
   cluster.peer(2).messages.length = 0
   cluster.simulation.network.heal()
   await cluster.until(

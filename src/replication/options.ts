@@ -36,7 +36,8 @@ export type MultiRaftTiming = RaftTiming & ClusterTiming
 
 export const DEFAULT_TIMING: MultiRaftTiming = {
   heartbeatMs: 100,
-  electionTimeoutMs: 1000,
+  // With one more heartbeat interval and the election, a paused leader is replaced within a second.
+  electionTimeoutMs: 800,
   rankStepMs: 20,
   firstStepMs: 1000,
   retryMs: 100,

@@ -1,9 +1,8 @@
 // Measures elections in a large cluster, in virtual time: 3 founders and 21 nodes that joined, with 96 partitions. Every node must know all
-// new leaders within 1 s of the moment when a failure can be detected. `npm run verify membership` runs this file.
+// new leaders within 1 s of the failure, detection included. `npm run verify membership` runs this file.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { DEFAULT_TIMING } from '../../../src/replication/options.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 const NODES = 24
@@ -14,9 +13,10 @@ const TOPIC = 'spread'
 
 /** `whose`: 0 for the controller, otherwise the leader of partition `whose - 1`. A pause closes no connection, so only silence shows it. */
 const FAILURES = [
-  { how: 'killed', whose: 0, detectionMs: 0 },
-  { how: 'killed', whose: 7, detectionMs: 0 },
-  { how: 'paused', whose: 0, detectionMs: DEFAULT_TIMING.electionTimeoutMs },
+  { how: 'killed', whose: 0 },
+  { how: 'killed', whose: 7 },
+  { how: 'paused', whose: 0 },
+  { how: 'paused', whose: 7 },
 ] as const
 
 test(`elections among ${NODES} nodes finish within ${ELECTION_MS_MAX} ms`, async (t) => {
@@ -31,7 +31,7 @@ test(`elections among ${NODES} nodes finish within ${ELECTION_MS_MAX} ms`, async
       ...admin.partitionsOf(TOPIC).map(({ leader }) => leader),
     ]
   }
-  for (const { how, whose, detectionMs } of FAILURES) {
+  for (const { how, whose } of FAILURES) {
     const victim = viewOf(cluster.up[0]!)[whose]!
     const others = cluster.up.filter((id) => id !== victim)
     const isLed = (id: number): boolean =>
@@ -44,7 +44,7 @@ test(`elections among ${NODES} nodes finish within ${ELECTION_MS_MAX} ms`, async
     }
     const text = `${whose === 0 ? 'the controller' : 'a leader'}, node ${victim}, ${how}: ${tookMs} ms`
     t.diagnostic(text)
-    assert.ok(tookMs - detectionMs <= ELECTION_MS_MAX, text)
+    assert.ok(tookMs <= ELECTION_MS_MAX, text)
     if (how === 'killed') await cluster.boot(victim)
     else cluster.host(victim).resume()
     await cluster.pass(1_500)
