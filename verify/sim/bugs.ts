@@ -4,6 +4,7 @@ import type { Prng } from '../../src/env/sim/prng.ts'
 import type { Simulation } from '../../src/env/sim/simulation.ts'
 import type { ReleasedVersion } from '../released/releases.ts'
 import { DISK_BUGS } from './bugs-disk.ts'
+import { BATCHING_BUGS } from './bugs-batching.ts'
 import { CONSENSUS_BUGS } from './bugs-consensus.ts'
 import { DAMAGE_BUGS } from './bugs-damage.ts'
 import { FETCH_BUGS } from './bugs-fetch.ts'
@@ -57,6 +58,7 @@ export const BUGS: readonly Bug[] = [
   ...DISK_BUGS,
   ...WIRE_BUGS,
   ...CONSENSUS_BUGS,
+  ...BATCHING_BUGS,
   ...IDENTITY_BUGS,
   ...INSTALL_BUGS,
   ...DAMAGE_BUGS,
