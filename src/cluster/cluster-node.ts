@@ -280,6 +280,11 @@ export class ClusterNode {
     return this.#transport?.queueTo(to, lane)
   }
 
+  /** See `Transport.flush`. */
+  flush(lane: Lane): void {
+    this.#transport?.flush(lane)
+  }
+
   /** Who takes the connections by which other nodes are Kafka clients of this one; before that they end at once. */
   takeClients(onClient: (from: NodeId, connection: Connection) => void): void {
     this.#onClient = onClient

@@ -22,7 +22,7 @@ export class LogView<B extends BatchRef> {
   #epochs: EpochTable
   #end: Position
   #logStart: Offset
-  #ops: LogOp<B>[] = []
+  #ops: LogOp<B>[] | undefined
 
   constructor({ logStart, end, epochs }: Omit<LogShape, 'localStart'>, initialVoters: VoterSet) {
     this.#initialVoters = initialVoters
@@ -65,8 +65,8 @@ export class LogView<B extends BatchRef> {
   /** Law R1. The position before everything is in every log that still begins at 0. */
   holds(position: Position): boolean {
     if (position.epoch === this.#end.epoch) {
-      const start = this.#epochs.entries.at(-1)?.start ?? 0
-      return position.offset >= start && position.offset <= this.#end.offset
+      if (position.offset >= this.#end.offset) return position.offset === this.#end.offset
+      return position.offset >= (this.#epochs.entries.at(-1)?.start ?? 0)
     }
     if (position.epoch === NO_EPOCH) return position.offset === 0 && this.#logStart === 0
     return this.#epochs.holds(position, this.#end.offset)
@@ -113,12 +113,12 @@ export class LogView<B extends BatchRef> {
     const configured = voters === undefined ? {} : { voters }
     this.#epochs.add({ epoch, start: this.#end.offset, ...configured })
     this.#end = { epoch, offset: this.#end.offset }
-    this.#ops.push({ kind: 'start-epoch', epoch, ...configured })
+    this.#addOp({ kind: 'start-epoch', epoch, ...configured })
   }
 
   /** Batches of the last epoch, from a leader of that epoch. */
   append(batches: readonly B[]): void {
-    const [first] = batches
+    const first = batches[0]
     const last = batches.at(-1)
     assert(first !== undefined && last !== undefined, 'an append without a batch')
     // The first batch after an install may be the one inside of which the log starts.
@@ -128,7 +128,7 @@ export class LogView<B extends BatchRef> {
       () => `append ${first.baseOffset} below the end`,
     )
     this.#end = { epoch: this.#end.epoch, offset: last.nextOffset }
-    this.#ops.push({ kind: 'append', batches })
+    this.#addOp({ kind: 'append', batches })
   }
 
   /** The driver's own append, already in the log. */
@@ -146,7 +146,7 @@ export class LogView<B extends BatchRef> {
     assert(comparePositions(to, this.#end) < 0, 'a truncation that removes nothing')
     this.#epochs.truncate(to)
     this.#end = { epoch: this.#epochs.last, offset: to.offset }
-    this.#ops.push({ kind: 'truncate', to })
+    this.#addOp({ kind: 'truncate', to })
   }
 
   install(point: InstallPoint): void {
@@ -155,21 +155,25 @@ export class LogView<B extends BatchRef> {
     this.#epochs = new EpochTable(epochs)
     this.#logStart = logStart
     this.#end = { epoch: this.#epochs.last, offset: begin }
-    this.#ops.push({ kind: 'install', ...point })
+    this.#addOp({ kind: 'install', ...point })
   }
 
   advanceLogStart(offset: Offset): void {
     assert(offset > this.#logStart && offset <= this.#end.offset, () => `log start to ${offset}`)
     this.#logStart = offset
     this.#epochs.advanceLogStart(offset)
-    this.#ops.push({ kind: 'advance-log-start', offset })
+    this.#addOp({ kind: 'advance-log-start', offset })
   }
 
   takeOps(): readonly LogOp<B>[] {
-    const ops = this.#ops
-    if (ops.length === 0) return NO_OPS
-    this.#ops = []
+    const ops = this.#ops ?? NO_OPS
+    this.#ops = undefined
     return ops
+  }
+
+  #addOp(op: LogOp<B>): void {
+    if (this.#ops === undefined) this.#ops = [op]
+    else this.#ops.push(op)
   }
 }
 

@@ -9,14 +9,16 @@ import type { BatchRef, FreeMessage } from './messages.ts'
 
 export class Outbox<B extends BatchRef> {
   #hardState: HardState | undefined
-  #send: Outgoing<B>[] = []
+  /** Usually there is one at most, and an empty array that grows reserves 17 elements. */
+  #send: Outgoing<B>[] | undefined
   #committed: Position | undefined
   #roleChanged = false
   #votersChanged = false
   #replicate = false
 
   send(to: NodeId, message: FreeMessage<B> | Promised): void {
-    this.#send.push({ to, message })
+    if (this.#send === undefined) this.#send = [{ to, message }]
+    else this.#send.push({ to, message })
   }
 
   hardState(state: HardState): void {
@@ -46,21 +48,21 @@ export class Outbox<B extends BatchRef> {
       this.#hardState === undefined &&
       this.#committed === undefined &&
       !this.#roleChanged &&
-      this.#send.length === 0 &&
+      this.#send === undefined &&
       log.length === 0
     this.#replicate = false
     if (nothingElse) return replicate ? ONLY_REPLICATE : NOTHING_ASKED
     const effects: Effects<B> = {
       hardState: this.#hardState,
       log,
-      send: this.#send,
+      send: this.#send ?? NOTHING_ASKED.send,
       committed: this.#committed,
       roleChanged: this.#roleChanged,
       votersChanged: this.#votersChanged,
       replicate,
     }
     this.#hardState = undefined
-    this.#send = []
+    this.#send = undefined
     this.#committed = undefined
     this.#roleChanged = false
     this.#votersChanged = false

@@ -10,7 +10,7 @@ import type { LeaderEpoch, NodeId, Offset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
 import type { Voter } from '../base/voter.ts'
 import type { VoterSet } from '../base/voter-set.ts'
-import type { Effects, InstallPlan, LocalBytes, RaftEvent, SendPlan } from './events.ts'
+import type { Effects, InstallPlan, LocalBytes, LogOp, RaftEvent, SendPlan } from './events.ts'
 import type { ProgressTracker } from './progress-tracker.ts'
 import type { BatchRef } from './messages.ts'
 import type { Progress } from './progress.ts'
@@ -232,7 +232,7 @@ export class Raft<B extends BatchRef = BatchRef> {
         unreachable(event)
     }
     const ops = this.#replica.log.takeOps()
-    if (ops.length > 0) this.#reportVoters()
+    if (ops.some(mayChangeVoters)) this.#reportVoters()
     return this.#replica.out.take(ops, this.role === 'leader')
   }
 
@@ -253,5 +253,7 @@ export class Raft<B extends BatchRef = BatchRef> {
     this.#replica.out.replicate()
   }
 }
+
+const mayChangeVoters = ({ kind }: LogOp<BatchRef>): boolean => kind !== 'append'
 
 const NO_FOLLOWERS: ReadonlyMap<NodeId, Progress> = new Map()

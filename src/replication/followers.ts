@@ -58,11 +58,11 @@ export class Followers {
 
   /** Followers that are reachable and not in sync. */
   lagging(lagMsMax: number): NodeId[] {
-    const nowMs = this.#now()
     const lagging: NodeId[] = []
     for (const [node, { match, suspect }] of this.#raft.followers) {
-      if (!this.#node.isUp(node)) continue
       const caughtUp = comparePositions(match, this.#endFor(node)) >= 0
+      if ((caughtUp && !suspect) || !this.#node.isUp(node)) continue
+      const nowMs = this.#now()
       if (suspect || !this.#lags.inSync(node, { caughtUp, nowMs, lagMsMax })) lagging.push(node)
     }
     return lagging

@@ -95,7 +95,7 @@ export class MultiRaft implements GroupNode {
     this.random = env.random
     this.timing = new MeasuredTiming(timing, () => cluster.syncMs)
     this.observer = observer
-    this.#wakeups = new Wakeups(env)
+    this.#wakeups = new Wakeups(env, () => cluster.flush('data'))
     this.#healing = new Healing({
       env,
       calls,

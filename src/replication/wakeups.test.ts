@@ -84,6 +84,15 @@ test('who has something to send does so once a turn, unless it was shut', async 
   assert.equal(trace.length, 2)
 })
 
+test('the frames of a turn are flushed once, after all groups were pumped', async () => {
+  const time = new ManualTimers()
+  const trace: string[] = []
+  const wakeups = new Wakeups({ clock: time, timers: time }, () => trace.push('flush'))
+  for (const name of ['a', 'b']) wakeups.markDirty(new Group(name, Infinity, trace))
+  await time.pass(0)
+  assert.deepEqual(trace, ['pump a', 'pump b', 'flush'])
+})
+
 test('thousands that wait go in the order of their deadlines', async () => {
   const time = new ManualTimers()
   const wakeups = new Wakeups({ clock: time, timers: time })

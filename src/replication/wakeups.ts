@@ -28,6 +28,7 @@ interface Due {
 
 export class Wakeups {
   readonly #env: { readonly clock: Clock; readonly timers: Timers }
+  readonly #onPumped: (() => void) | undefined
   #dirty = new Set<Group>()
   readonly #restless = new Set<Group>()
   /** The groups whose commit waits, with their log end offset at the last sweep. */
@@ -36,8 +37,9 @@ export class Wakeups {
   #pumping: Timer | undefined
   #ticking: Timer | undefined
 
-  constructor(env: { readonly clock: Clock; readonly timers: Timers }) {
+  constructor(env: { readonly clock: Clock; readonly timers: Timers }, onPumped?: () => void) {
     this.#env = env
+    this.#onPumped = onPumped
   }
 
   /** `pump` it at the end of this turn. */
@@ -51,6 +53,7 @@ export class Wakeups {
     this.#pumping = undefined
     this.#dirty = new Set()
     for (const group of dirty) group.pump()
+    this.#onPumped?.()
   }
 
   /** Its `tellCommit` is called once it has gone quiet. */

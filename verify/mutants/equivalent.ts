@@ -42,11 +42,9 @@ export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
     'a short way for the last epoch: no later one is found, so that it ends with the log',
   'log-view.ts /LogView/startsAfter never: epoch === this.#end.epoch':
     'a short way for the last epoch: no later start is found',
-  'log-view.ts /LogView/takeOps never: ops.length === 0':
-    'saves making a list: an empty one of its own is as good as the one that all share',
   'outbox.ts /Outbox/take always: this.#roleChanged':
     'saves making an object: effects of their own that ask for nothing are as good as those that all share',
-  'outbox.ts /Outbox/take never: this.#send.length === 0':
+  'outbox.ts /Outbox/take never: this.#send === undefined':
     'saves making an object: effects of their own that ask for nothing are as good as those that all share',
   'outbox.ts /Outbox/take never: log.length === 0':
     'saves making an object: effects of their own that ask for nothing are as good as those that all share',

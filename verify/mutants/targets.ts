@@ -97,6 +97,7 @@ const RAFT: Target = {
   sources: [
     { folder: 'src/raft', only: /^/ },
     { folder: 'src/replication', only: REPLICATION },
+    { folder: 'src/replication/batched', only: /^/ },
     { folder: 'src/cluster', only: CLUSTER },
     { folder: 'src/cluster/liveness', only: /^(?!heartbeat|liveness-options)/ },
   ],
@@ -184,9 +185,10 @@ const RAFT: Target = {
       kind: 'unit',
       tests: [
         { folder: 'src/replication', only: /^(?!multiraft)/ },
+        { folder: 'src/replication/batched', only: /^/ },
         { folder: 'src/cluster', only: /^/ },
       ],
-      files: /^src\/(?:replication|cluster)\/[^/]+$/,
+      files: /^src\/(?:replication|replication\/batched|cluster)\/[^/]+$/,
       timeoutMs: 40_000,
     },
     {

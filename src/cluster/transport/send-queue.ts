@@ -19,7 +19,7 @@ export interface SendQueueOptions {
   readonly onDrain: () => void
 }
 
-export type EntryQueue = Pick<SendQueue, 'addEntry'>
+export type EntryQueue = Pick<SendQueue, 'addEntry' | 'flush'>
 
 export class SendQueue {
   readonly #options: SendQueueOptions

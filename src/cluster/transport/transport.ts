@@ -245,6 +245,11 @@ export class Transport {
     return this.#peers.get(to)?.queueOf(lane)
   }
 
+  /** Writes the lane's queued frames now. For a sender that runs at the end of a turn, whose frames would wait for the next one. */
+  flush(lane: Lane): void {
+    for (const peer of this.#peers.values()) peer.queueOf(lane)?.flush()
+  }
+
   /** A connection to the peer's Kafka protocol, by which this node is its client. Fails with NetError (see `dialClient`). */
   connectClient(to: NodeId, timeoutMs: number): Promise<Connection> {
     const peer = this.#peers.get(to)
