@@ -2,8 +2,8 @@
 //
 //   node bench/small-appends.ts [--logs 1000] [--bytes 1024] [--group 10] [--appends 100000]
 //
-// `--group` appends share a group commit. A first pass of the same length fills the caches and the journal. Prints CPU time and thread
-// pool trips per append, peak memory, and the CPU time of a recovery from a copy of the directory.
+// `--group` appends share a group commit. A first pass of the same length fills the caches and the journal. Prints CPU time and
+// fsyncs per append, peak memory, and the CPU time of a recovery from a copy of the directory.
 
 import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

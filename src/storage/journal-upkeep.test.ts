@@ -313,6 +313,9 @@ test('appends go on while old files wait for their writebacks, until the journal
   } while (await world.settles(store.flush()))
   assert.equal(world.disk.held, 1)
   assert.equal(store.stats().journalBytes, journalBytesMax)
+  const checkpoints = renames(world)
+  await world.pass(3000)
+  assert.equal(renames(world), checkpoints, 'a checkpoint would free no file yet')
   world.disk.holds = () => false
   world.disk.release()
   await world.do(store.flush())

@@ -133,6 +133,7 @@ export class LocalStore implements Store {
       options,
       slots: this.#slots,
       cache: this.#cache,
+      logs: this.#logs,
       measured: opened.space,
       retry: () => this.#retryFull(),
       onError,

@@ -228,5 +228,18 @@ test('an append of many megabytes is not copied, and its memory is not taken for
   pair.read(0, 1)
   assert.equal(buffer.byteLength, length)
   pair.tail.markClean(asOffset(pair.end))
-  assert.notEqual(cache.pool.take(length).buffer, buffer)
+  assert.notEqual(cache.poolFor(length).take(length).buffer, buffer)
+})
+
+test('small tails displace clean batches from three quarters of the cache, and large appends from none', () => {
+  const cache = new TailCache(400_000)
+  const [clean, held] = [new Pair(cache), new Pair(cache)]
+  const cleanQuarters = (): number => Math.ceil((cache.bytes - cache.heldBytes) / 100_000)
+  for (let i = 0; i < 20; i++) clean.append([30_000])
+  clean.tail.markClean(asOffset(clean.end))
+  held.append([500_000])
+  assert.equal(cleanQuarters(), 4)
+  held.tail.clear()
+  for (let i = 0; i < 20; i++) held.append([30_000])
+  assert.equal(cleanQuarters(), 1)
 })

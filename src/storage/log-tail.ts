@@ -11,10 +11,8 @@ import {
 } from '../records/batch-header.ts'
 import { newPiece, type Piece } from './piece.ts'
 import type { ReadRequest, StoredBytes } from './store.ts'
-import { type TailCache, TailChunk } from './tail-cache.ts'
+import { SHARED_BYTES_MAX, type TailCache, TailChunk } from './tail-cache.ts'
 
-/** A chunk is made for several appends only up to this size. */
-const SHARED_BYTES_MAX = 64 * 1024
 /** A log's chunks reach this size after a few appends: a buffer costs more CPU time than the appends that fill a smaller one. */
 const SMALL_CHUNK_BYTES = 8 * 1024
 /** With fewer, too much of a chunk would stay unused. */
@@ -79,7 +77,9 @@ export class LogTail {
     const isOpen = last?.state === 'held' && last.isPooled
     if (isOpen && last.to + data.length <= last.memory.length) return last
     const isPooled = data.length <= COPIED_BYTES_MAX
-    const memory = isPooled ? this.#cache.pool.take(this.#roomFor(data.length)) : data
+    const memory = isPooled
+      ? this.#cache.poolFor(data.length).take(this.#roomFor(data.length))
+      : data
     return this.#addChunk(base, { memory, isPooled })
   }
 

@@ -157,3 +157,19 @@ test('a large append waits for the log start before it: nothing touches files be
   await world.do(store.flush())
   assert.deepEqual(log.durable, position(1, 4))
 })
+
+test('listeners hear of a vote alone, and once of a vote and a truncation that share a frame', async () => {
+  const world = new World()
+  const { store, log } = await logOfThreeEpochs(world)
+  const heard: number[][] = []
+  log.onDurable(({ offset }) => heard.push([log.durableHardState.term, offset]))
+  for (const term of [6, 7]) {
+    log.saveHardState({ term, votedFor: undefined, suspect: false })
+    if (term === 7) log.truncate(position(3, 5))
+    await world.do(store.flush())
+  }
+  assert.deepEqual(heard, [
+    [6, 7],
+    [7, 5],
+  ])
+})

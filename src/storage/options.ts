@@ -28,11 +28,11 @@ export interface StoreOptions {
   readonly copyForwardBytesMax: number
   /** A tail is written back to its segment at this size, or up to a quarter below it. */
   readonly writebackBytes: number
-  /** The memory of all tails. Writeback starts at half of it; above it, producers' appends wait for writebacks. */
+  /** The memory of all tails. Writeback starts at three quarters of it; see `Space.backpressureBytes` for when appends wait. */
   readonly dirtyBytesMax: number
   /** Appends are refused once this many accepted bytes wait for a place in the journal or a segment. */
   readonly queuedBytesMax: number
-  /** The memory for recent batches. Those that are not yet in a segment count towards it with up to half of it. */
+  /** The memory for recent batches. Tails count towards it, with up to three quarters of it. */
   readonly tailCacheBytes: number
   /** A reader that goes through a segment in steps of this size or more finds its next step read already. */
   readonly readAheadBytesMin: number
@@ -69,7 +69,7 @@ export const STORE_DEFAULTS: Omit<StoreOptions, 'directory'> = {
   groupBytesMax: 4 * MIB,
   copyForwardBytesMax: 64 * KIB,
   writebackBytes: 1 * MIB,
-  dirtyBytesMax: 96 * MIB,
+  dirtyBytesMax: 64 * MIB,
   queuedBytesMax: 256 * MIB,
   tailCacheBytes: 32 * MIB,
   readAheadBytesMin: 64 * KIB,

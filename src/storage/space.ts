@@ -38,6 +38,7 @@ const RESERVE_SHARE_MAX = 1 / 4
 const RESUME_MARGIN = 1 / 32
 /** The active file, the next one, and the one that is kept for control records. */
 const JOURNAL_FILES_MIN = 3
+const MANY_LOGS = { from: 2048, factorMax: 4 } as const
 
 /** Markers may use the reserve: uploads and compaction stop at the last stable offset, so a full disk would otherwise stay full. */
 export function priorityOfAppend(ofLog: LogPriority, batches: Uint8Array): LogPriority {
@@ -66,6 +67,7 @@ export interface SpaceDeps {
   readonly options: StoreOptions
   readonly slots: JournalSlots
   readonly cache: Pick<TailCache, 'heldBytes'>
+  readonly logs: { readonly size: number }
   readonly measured: FileSystemSpace
   /** After a write failed with ENOSPC: makes room in the journal. True when it has some. */
   readonly retry: () => Promise<boolean>
@@ -107,6 +109,14 @@ export class Space {
   /** The memory of the tails: batches that are in the journal, but not yet in a segment. */
   get dirtyBytes(): number {
     return this.#deps.cache.heldBytes - this.#queuedBytes
+  }
+
+  /** Above so many dirty bytes, appends wait. Very many logs get more, or each fsync of a segment would free only a few kilobytes. */
+  get backpressureBytes(): number {
+    const { options, logs } = this.#deps
+    return (
+      options.dirtyBytesMax * Math.min(Math.max(1, logs.size / MANY_LOGS.from), MANY_LOGS.factorMax)
+    )
   }
 
   /**
@@ -230,7 +240,7 @@ export class Space {
     // Unlike the bound above, this one includes each append's overhead, and holds however the tails came to exceed their own.
     const { heldBytes } = this.#deps.cache
     if (
-      heldBytes > options.dirtyBytesMax + options.queuedBytesMax &&
+      heldBytes > this.backpressureBytes + options.queuedBytesMax &&
       bytes > 0 &&
       priority !== 'metadata'
     ) {

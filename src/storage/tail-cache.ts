@@ -1,6 +1,6 @@
 // The memory that the recent batches of all logs take. What is in the journal only must be here (it is held); what is in a segment
-// file too (it is clean) stays until the node's bound is reached, the oldest going first. Held chunks displace clean ones from up to
-// half of the cache.
+// file too (it is clean) stays until the node's bound is reached, the oldest going first. Small held chunks, which stay for seconds,
+// displace clean ones from up to three quarters of the cache.
 //
 // The memory of a chunk is used again only where all of this holds; in every other case it is left to the garbage collector:
 // - an extent record has made it clean, so no write of the journal or of a segment has its bytes any more;
@@ -14,8 +14,10 @@ import { MemoryPool } from './memory-pool.ts'
 const CHUNK_OVERHEAD_BYTES = 384
 /** What an append costs beside its bytes until they are in a segment: its piece, and its entry in a checkpoint. */
 export const APPEND_OVERHEAD_BYTES = 200
-/** The bytes in flight to the disk vary by tens of megabytes under load, so memory that becomes free is soon needed again. */
-const POOLED_BYTES_MAX = 32 * 1024 * 1024
+/** A chunk is made for several appends only up to this size. A larger one holds one large append. */
+export const SHARED_BYTES_MAX = 64 * 1024
+/** Small chunks become free a few megabytes at a time. The large appends in flight vary by tens of megabytes. */
+const POOLED_BYTES_MAX = { small: 8 * 1024 * 1024, large: 64 * 1024 * 1024 }
 const NO_BYTES = new Uint8Array(0)
 
 /** Whole batches of one log that follow one another, in one buffer. */
@@ -53,13 +55,16 @@ export class TailChunk {
 }
 
 export class TailCache {
-  readonly pool = new MemoryPool(POOLED_BYTES_MAX)
+  readonly #smallPool = new MemoryPool(POOLED_BYTES_MAX.small)
+  readonly #largePool = new MemoryPool(POOLED_BYTES_MAX.large)
   readonly #bytesMax: number
   /** In the order in which they became evictable; those gone meanwhile are skipped. Slots before `#cleanFrom` are empty. */
   #clean: (TailChunk | undefined)[] = []
   #cleanFrom = 0
   #cleanBytes = 0
   #heldBytes = 0
+  /** The part of `#heldBytes` that is the memory of large chunks. */
+  #heldLargeBytes = 0
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax
@@ -73,7 +78,12 @@ export class TailCache {
     return this.#heldBytes
   }
 
+  poolFor(bytes: number): MemoryPool {
+    return bytes > SHARED_BYTES_MAX ? this.#largePool : this.#smallPool
+  }
+
   hold(chunk: TailChunk): void {
+    this.#heldLargeBytes += largeBytesOf(chunk)
     this.#heldBytes += chunk.costBytes
     this.#evict()
   }
@@ -86,7 +96,7 @@ export class TailCache {
 
   clean(chunk: TailChunk): void {
     chunk.state = 'clean'
-    this.#heldBytes -= chunk.costBytes
+    this.#endHold(chunk)
     chunk.costBytes = chunk.memory.length + CHUNK_OVERHEAD_BYTES
     this.#cleanBytes += chunk.costBytes
     this.#clean.push(chunk)
@@ -111,21 +121,27 @@ export class TailCache {
     }
   }
 
+  #endHold(chunk: TailChunk): void {
+    this.#heldBytes -= chunk.costBytes
+    this.#heldLargeBytes -= largeBytesOf(chunk)
+  }
+
   #remove(chunk: TailChunk): void {
     const { memory } = chunk
     if (chunk.state === 'clean') this.#cleanBytes -= chunk.costBytes
-    if (chunk.state === 'held') this.#heldBytes -= chunk.costBytes
+    if (chunk.state === 'held') this.#endHold(chunk)
     chunk.state = 'gone'
     chunk.memory = NO_BYTES
     this.#reuse(chunk, memory)
   }
 
   #reuse({ state, isPooled, readers }: TailChunk, memory: Uint8Array): void {
-    if (state === 'gone' && isPooled && readers === 0) this.pool.giveBack(memory)
+    if (state === 'gone' && isPooled && readers === 0) this.poolFor(memory.length).giveBack(memory)
   }
 
   #evict(): void {
-    const cleanBytesMax = Math.max(this.#bytesMax - this.#heldBytes, this.#bytesMax / 2)
+    const displacedBytes = this.#heldBytes - this.#heldLargeBytes
+    const cleanBytesMax = Math.max(this.#bytesMax - displacedBytes, this.#bytesMax / 4)
     while (this.#cleanBytes > cleanBytesMax && this.#cleanFrom < this.#clean.length) {
       const chunk = this.#clean[this.#cleanFrom]!
       this.#clean[this.#cleanFrom++] = undefined
@@ -139,3 +155,6 @@ export class TailCache {
     }
   }
 }
+
+const largeBytesOf = ({ memory }: TailChunk): number =>
+  memory.length > SHARED_BYTES_MAX ? memory.length : 0

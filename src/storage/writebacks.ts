@@ -1,6 +1,6 @@
 // Decides when tails are written back to their segments, and bounds the memory that they take.
 //
-// A writeback costs about as much CPU time as fifty small appends, whatever its size, and its fsync delays the journal's. So tails stay
+// A writeback costs as much CPU time as dozens of small appends, however short the tail, and its fsync delays the journal's. So tails stay
 // in the journal for as long as memory allows, and few are written at a time.
 
 import type { Timer } from '../env/env.ts'
@@ -14,6 +14,8 @@ import { APPEND_OVERHEAD_BYTES } from './tail-cache.ts'
 
 /** Short tails spend their time in trips to the thread pool and not on bytes, so many of them are written at once. */
 const WRITEBACKS_AT_ONCE = 16
+/** Writeback starts when the tails take this share of their limit. */
+const START_SHARE = 3 / 4
 /** A round of writebacks frees this share of the limit. The smaller it is, the longer the other tails can grow. */
 const ROUND_SHARE = 1 / 32
 /** Per `idleWritebackMs`. When a large topic falls idle, its partitions must not occupy the disk all at once. */
@@ -50,13 +52,15 @@ export class Writebacks {
   /** After each group commit. */
   committed(commits: readonly LogCommit[]): void {
     for (const { log } of commits) {
-      if (log.state.tailBytes >= this.#tailBytesMax(log)) this.#queued.add(log)
+      // A tail keeps its size during its writeback, and must not be queued again for that.
+      const isDue = log.state.tailBytes >= this.#tailBytesMax(log)
+      if (isDue && this.#deps.files.canWriteBack(log)) this.#queued.add(log)
       if (log.state.tailBytes > 0) this.#armIdleTimer()
     }
     this.freeMemory()
   }
 
-  /** Writes tails back if they take more than half of their limit. */
+  /** Writes tails back if they are near their limit. */
   freeMemory(): void {
     if (this.#queued.size === 0) this.#queueRound()
     this.start()
@@ -127,8 +131,8 @@ export class Writebacks {
   }
 
   #isOverLimit(): boolean {
-    const { space, options } = this.#deps
-    return this.#running > 0 && space.dirtyBytes > options.dirtyBytesMax && !space.full
+    const { space } = this.#deps
+    return this.#running > 0 && space.dirtyBytes > space.backpressureBytes && !space.full
   }
 
   /** It differs from log to log: the partitions of a topic fill at the same rate, and would otherwise all be written back together. */
@@ -164,13 +168,13 @@ export class Writebacks {
   }
 
   get #targetBytes(): number {
-    return this.#deps.space.dirtyBytesMax * (1 / 2 - ROUND_SHARE)
+    return this.#deps.space.dirtyBytesMax * (START_SHARE - ROUND_SHARE)
   }
 
   #queueRound(): void {
     const { space, files, logs } = this.#deps
     let bytes = space.dirtyBytes - this.#runningBytes
-    if (bytes <= space.dirtyBytesMax / 2) return
+    if (bytes <= space.dirtyBytesMax * START_SHARE) return
     // A log that is being written would keep others from being chosen, and then be written again for a few bytes.
     for (const log of this.#ranked([...logs()].filter((each) => files.canWriteBack(each)))) {
       if (bytes <= this.#targetBytes) return

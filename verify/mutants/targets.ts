@@ -69,9 +69,11 @@ const STORAGE: Target = {
       'checkReleases',
       'checkNothingAfter',
       'checkEpochs',
+      'syncLogsDirectory',
+      'resumeAppends',
     ]),
     comparisons:
-      /crc|lsn|generation|sequence|epoch|incarnation|version|magic|truncations|cuts|comparePositions|fileEnd|keptBytes|segment\.bytes/i,
+      /crc|lsn|generation|sequence|epoch|incarnation|version|magic|truncations|cuts|comparePositions|fileEnd|keptBytes|backpressure|START_SHARE|segment\.bytes/i,
     conditions: false,
     assignments: false,
     ordered: new Set(),
