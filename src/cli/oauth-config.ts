@@ -1,7 +1,7 @@
 // The OAUTHBEARER settings of a client properties file, in the spellings of Kafka's Java client, librdkafka and Strimzi.
 
 import { usage } from '../base/failure.ts'
-import type { BearerLogin } from '../client/login.ts'
+import type { OAuthLogin } from '../client/login.ts'
 import { grantedTokens, type TokenSource, unsecuredTokens } from '../client/oauth-tokens.ts'
 import { NodeClock } from '../env/node/node-clock.ts'
 import { NodeOutgoingHttp } from '../env/node/node-outgoing-http.ts'
@@ -33,7 +33,7 @@ export async function bearerLoginIn(
   path: string,
   text: SettingText,
   read: FileReader,
-): Promise<BearerLogin> {
+): Promise<OAuthLogin> {
   const jaas = jaasOptions(path, text('sasl.jaas.config'))
   const setting = (name: OAuthSetting): string =>
     [

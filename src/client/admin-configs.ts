@@ -53,30 +53,34 @@ export async function describeConfig(
   cluster: Cluster,
   { type, name }: ConfigResource,
 ): Promise<ConfigEntry[]> {
-  return (await describeSome(cluster, type, [name], [])).flatMap(([, entries]) => entries)
+  return (await describeSome(cluster, type, [name], [])).flatMap(({ entries }) => entries)
 }
 
-/** By topic; a topic that does not exist is left out. Throws KafkaError, RequestError. */
-export async function describeTopicConfigs(
+/** By topic; null where an ACL denies it. A topic that does not exist is left out. Throws KafkaError, RequestError. */
+export async function configsOfTopics(
   cluster: Cluster,
   topics: readonly string[],
-): Promise<Map<string, ConfigEntry[]>> {
-  const found: [string, ConfigEntry[]][] = []
+): Promise<Map<string, ConfigEntry[] | null>> {
+  const { UNKNOWN_TOPIC_OR_PARTITION: missing, TOPIC_AUTHORIZATION_FAILED: denied } = ErrorCode
+  const found = new Map<string, ConfigEntry[] | null>()
   for (let at = 0; at < topics.length; at += TOPICS_AT_ONCE) {
-    const some = topics.slice(at, at + TOPICS_AT_ONCE)
-    found.push(
-      ...(await describeSome(cluster, 'topic', some, [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION])),
-    )
+    const some = await describeSome(cluster, 'topic', topics.slice(at, at + TOPICS_AT_ONCE), [
+      missing,
+      denied,
+    ])
+    for (const { name, errorCode, entries } of some) {
+      if (errorCode !== missing) found.set(name, errorCode === denied ? null : entries)
+    }
   }
-  return new Map(found)
+  return found
 }
 
 function describeSome(
   cluster: Cluster,
   type: ConfigResource['type'],
   names: readonly string[],
-  skippedErrors: readonly number[],
-): Promise<[string, ConfigEntry[]][]> {
+  expectedErrors: readonly number[],
+): Promise<{ name: string; errorCode: number; entries: ConfigEntry[] }[]> {
   return atController(cluster, true, async (connection) => {
     const { results } = await connection.request(describeConfigs, () => ({
       resources: names.map((resourceName) => ({
@@ -85,16 +89,20 @@ function describeSome(
         configurationKeys: null,
       })),
     }))
-    return results
-      .filter(({ errorCode }) => !skippedErrors.includes(errorCode))
-      .map(({ resourceName, errorCode, errorMessage, configs }) => {
+    return results.map(({ resourceName, errorCode, errorMessage, configs }) => {
+      if (!expectedErrors.includes(errorCode)) {
         throwIfError(errorCode, `configuration of ${type} ${resourceName}`, errorMessage)
-        const entries = configs.map(({ name, value, readOnly, configSource }) => {
-          const source = SOURCES[configSource] ?? 'unknown'
-          return { name, value, readOnly, isDefault: source !== type && source !== 'node', source }
-        })
-        return [resourceName, entries.toSorted((a, b) => (a.name < b.name ? -1 : 1))]
+      }
+      const entries = configs.map(({ name, value, readOnly, configSource }) => {
+        const source = SOURCES[configSource] ?? 'unknown'
+        return { name, value, readOnly, isDefault: source !== type && source !== 'node', source }
       })
+      return {
+        name: resourceName,
+        errorCode,
+        entries: entries.toSorted((a, b) => (a.name < b.name ? -1 : 1)),
+      }
+    })
   })
 }
 

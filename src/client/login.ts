@@ -11,7 +11,7 @@ import { ClientError } from './client-error.ts'
 import type { BrokerConnection } from './connection.ts'
 import type { TokenSource } from './oauth-tokens.ts'
 
-export type ClientLogin = PasswordLogin | BearerLogin
+export type ClientLogin = PasswordLogin | OAuthLogin
 
 export interface PasswordLogin {
   readonly mechanism: 'PLAIN' | ScramMechanism
@@ -21,7 +21,7 @@ export interface PasswordLogin {
   readonly isToken?: boolean
 }
 
-export interface BearerLogin {
+export interface OAuthLogin {
   readonly mechanism: 'OAUTHBEARER'
   readonly token: TokenSource
   /** SASL extensions (KIP-342), each as `name=value`. */

@@ -1,10 +1,12 @@
 // One partition of a Produce request, from its look-up to its result. The codec reads the partition's response from this object.
 
+import { LINK_LEDGER_TOPIC } from '../../base/link-status.ts'
 import { SCHEMAS_TOPIC } from '../../controller/internal-topics.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { RequestOf } from '../../protocol/message.ts'
 import type { produce } from '../../protocol/messages/produce.ts'
+import { allowsOnCluster } from '../../security/authorizer.ts'
 import { AclOperation } from '../../security/rights.ts'
 import type { KnownLeader } from '../cluster-view.ts'
 import type { RequestContext } from '../handler.ts'
@@ -94,6 +96,13 @@ export function resolveTargets(
       const target = finder.find(batch)
       batch.target = target
       if (typeof target === 'number') continue
+      // A link removes the ACLs that its ledger lists, so writing to the ledger needs what removing them needs.
+      if (
+        target.topic === LINK_LEDGER_TOPIC &&
+        !allowsOnCluster(services.authorizer, context, AclOperation.alter)
+      ) {
+        batch.target = ErrorCode.TOPIC_AUTHORIZATION_FAILED
+      }
       isInternal ??= services.controller.image.topicsById.get(target.topicId)?.isInternal === true
       if (!isInternal) continue
       // A record in the registry's topic would bypass the ACLs of subjects, and could give an id to a second schema.

@@ -1,5 +1,6 @@
 // The message browser's requests: where to read, what to keep of it; and writing a record.
 
+import { LINK_LEDGER_TOPIC } from '../../../base/link-status.ts'
 import { keyOf, type TopicPartition } from '../../../client/partition-offsets.ts'
 import { Turns } from '../../../env/turns.ts'
 import { ApiError } from '../../errors.ts'
@@ -66,6 +67,9 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
 
   produce: async ({ params: { name: topic }, body }, here) => {
     const { partition, base64, headers = [] } = body
+    if (topic === LINK_LEDGER_TOPIC) {
+      throw new ApiError('BAD_REQUEST', `only a cluster link writes to ${topic}`)
+    }
     checkPartitions(here, topic, partition === undefined ? [] : [partition])
     const produced = await here.kafka.producer.send({
       topic,

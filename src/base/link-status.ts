@@ -1,0 +1,73 @@
+// A linked topic's state and lag, as the command line, the HTTP API and the metrics show them.
+
+import { LinkPhase, type TopicLink } from './topic-link.ts'
+
+export const LINK_STATES = [
+  'copying',
+  'following',
+  'inactive',
+  'stopped',
+  'promoting',
+  'promoted',
+] as const
+export type LinkState = (typeof LINK_STATES)[number]
+
+/** The compacted topic in which links record the ACLs and quotas that they created (decision 0053). */
+export const LINK_LEDGER_TOPIC = '__chronik_link'
+
+export interface LinkStatus {
+  readonly topic: string
+  readonly sourceClusterId: string
+  readonly state: LinkState
+  readonly partitions: number
+  /** Offsets still to copy, as of the last report; null while a partition has no report. */
+  readonly lagRecords: number | null
+  /** Null before the first copy is complete, and after promotion. */
+  readonly lagSeconds: number | null
+  readonly missedRecords: number
+  readonly reportedAtMs: number
+  readonly problems: readonly { readonly partition: number; readonly message: string }[]
+}
+
+const LACKS_TOMBSTONES =
+  'the link lagged by more than delete.retention.ms, so keys that the source deleted may remain here; "chronik link verify" finds them'
+
+export function linkStatusOf(
+  link: TopicLink & { readonly name: string; readonly partitionCount: number },
+  nowMs: number,
+): LinkStatus {
+  const { sourceClusterId, reportedAtMs, caughtUpAtMs, partitionCount } = link
+  const partitions = [...link.partitions.values()].toSorted((a, b) => a.index - b.index)
+  const reported = partitions.filter(({ sourceEnd }) => sourceEnd >= 0)
+  const isRunning = nowMs < reportedAtMs + link.leaseMs
+  const lagMs = Math.max(0, (isRunning ? reportedAtMs : nowMs) - caughtUpAtMs)
+  return {
+    topic: link.name,
+    sourceClusterId,
+    state: stateOf(link, isRunning),
+    partitions: partitionCount,
+    lagRecords:
+      reported.length < partitionCount
+        ? null
+        : reported.reduce((sum, { sourceEnd, end }) => sum + Math.max(0, sourceEnd - end), 0),
+    lagSeconds:
+      caughtUpAtMs < 0 || link.phase !== LinkPhase.linked ? null : Math.round(lagMs) / 1000,
+    missedRecords: partitions.reduce((sum, { missed }) => sum + missed, 0),
+    reportedAtMs,
+    problems: partitions.flatMap(({ index: partition, stopped, missed, mayLackTombstones }) =>
+      [
+        ...(stopped === null ? [] : [stopped]),
+        ...(missed === 0 ? [] : [`the source deleted ${missed} offsets before they were copied`]),
+        ...(mayLackTombstones ? [LACKS_TOMBSTONES] : []),
+      ].map((message) => ({ partition, message })),
+    ),
+  }
+}
+
+function stateOf({ phase, partitions, caughtUpAtMs }: TopicLink, isRunning: boolean): LinkState {
+  if (phase === LinkPhase.promoted) return 'promoted'
+  if (phase === LinkPhase.promoting) return 'promoting'
+  if ([...partitions.values()].some(({ stopped }) => stopped !== null)) return 'stopped'
+  if (!isRunning) return 'inactive'
+  return caughtUpAtMs < 0 ? 'copying' : 'following'
+}

@@ -1,0 +1,107 @@
+// Reads the batches of one partition as they are stored, with the outcome of their transactions.
+
+import { crc32c } from '../../base/crc32c.ts'
+import { AbortedFilter } from '../../client/aborted-filter.ts'
+import { throwIfError } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { CONSUMER_DEFAULTS } from '../../client/consumer-options.ts'
+import { fetchBatches, type FetchedBatches } from '../../client/fetch-request.ts'
+import { byLeader, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
+import { retrying } from '../../client/retrying.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import {
+  ATTRIBUTES_AT,
+  crcAt,
+  MAGIC_AT,
+  MAGIC_V2,
+  nextOffsetAt,
+  recordCountAt,
+  wholeBatchBytesAt,
+} from '../../records/batch-header.ts'
+import { BadBatchError } from '../../records/read.ts'
+
+export interface StoredBatch {
+  readonly bytes: Uint8Array
+  /** The offset after it, which compaction keeps. */
+  readonly next: number
+  readonly isAborted: boolean
+}
+
+/**
+ * From the batch that holds `offset` to the last stable offset, without batches that have no records. Throws BadBatchError,
+ * KafkaError, RequestError.
+ */
+export async function* storedBatches(
+  cluster: Cluster,
+  partition: TopicPartition,
+  offset: number,
+  fetchBytes = CONSUMER_DEFAULTS.partitionBytesMax,
+): AsyncGenerator<StoredBatch, undefined> {
+  for (let next = offset; ;) {
+    const from = next
+    const fetched = await fetchAt(cluster, { ...partition, offset: from }, fetchBytes)
+    const filter = new AbortedFilter(fetched.aborted)
+    for (let rest = fetched.bytes; rest.length > MAGIC_AT;) {
+      if (rest[MAGIC_AT] !== MAGIC_V2) {
+        throw new BadBatchError(
+          `the records at offset ${next} have the format of a Kafka before 0.11`,
+        )
+      }
+      const length = wholeBatchBytesAt(rest, 0)
+      if (length === undefined) break
+      const bytes = rest.subarray(0, length)
+      rest = rest.subarray(length)
+      if (crc32c(bytes.subarray(ATTRIBUTES_AT)) !== crcAt(bytes, 0)) {
+        throw new BadBatchError(`the batch at offset ${next} has a wrong CRC`)
+      }
+      next = nextOffsetAt(bytes, 0)
+      if (recordCountAt(bytes, 0) > 0) yield { bytes, next, isAborted: filter.isAborted(bytes, 0) }
+    }
+    if (next <= from || next >= fetched.lastStableOffset) return undefined
+  }
+}
+
+function fetchAt(
+  cluster: Cluster,
+  wanted: TopicPartition & { readonly offset: number },
+  partitionBytesMax: number,
+): Promise<FetchedBatches> {
+  // The wait gives a broker time to read from tiered storage.
+  const options = { ...CONSUMER_DEFAULTS, partitionBytesMax }
+  return retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
+    const [node] = (await byLeader(cluster, [wanted])).keys()
+    for (;;) {
+      const response = await fetchBatches(
+        cluster,
+        { node: node!, lane: 'main' },
+        [{ ...wanted, leaderEpoch: -1 }],
+        options,
+      )
+      const fetched = response.get(keyOf(wanted))
+      // A throttled response is empty, and the connection delays the next request.
+      if (fetched === undefined) continue
+      const context = `fetch of ${wanted.topic}-${wanted.partition} at offset ${wanted.offset}`
+      if (fetched.errorCode !== ErrorCode.NONE) await cluster.refresh([wanted.topic])
+      throwIfError(fetched.errorCode, context)
+      const isLate = fetched.bytes.length === 0 && wanted.offset < fetched.lastStableOffset
+      throwIfError(isLate ? ErrorCode.REQUEST_TIMED_OUT : ErrorCode.NONE, context)
+      return fetched
+    }
+  })
+}
+
+const PARTITIONS_AT_ONCE = 8
+
+/** Maps partitions a few at a time, which hides the round trips and bounds the memory. */
+export async function mapPartitions<P, T>(
+  partitions: readonly P[],
+  read: (partition: P) => Promise<T>,
+): Promise<T[]> {
+  const results: T[] = []
+  const queue = partitions.entries()
+  const work = async (): Promise<void> => {
+    for (const [i, partition] of queue) results[i] = await read(partition)
+  }
+  await Promise.all(Array.from({ length: PARTITIONS_AT_ONCE }, work))
+  return results
+}

@@ -1,0 +1,229 @@
+// What a link would copy, and what would not work here. It writes to neither cluster.
+
+import { Level } from '../../base/format-level.ts'
+import { isLinked } from '../../base/topic-link.ts'
+import { createTopic, listTopics } from '../../client/admin-topics.ts'
+import { listUsers } from '../../client/admin-users.ts'
+import { allCommitted } from '../../client/all-offsets.ts'
+import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
+import type { Cluster, TopicInfo } from '../../client/cluster.ts'
+import { sizesOf } from '../../client/log-dirs.ts'
+import { findOffsets, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
+import { retrying } from '../../client/retrying.ts'
+import { ZERO_UUID } from '../../protocol/schema.ts'
+import { BadBatchError } from '../../records/read.ts'
+import { levelOfCluster } from '../../restore/required-level.ts'
+import { describeLinks } from '../link-state.ts'
+import type { TopicPlan } from '../link-types.ts'
+import { readAcls } from '../metadata/acls.ts'
+import type { Clusters, LinkScope } from '../metadata/scope.ts'
+import { TopicPlanner } from '../metadata/topic-planner.ts'
+import { mapPartitions, storedBatches } from './batch-reader.ts'
+
+export interface Finding {
+  /** A problem keeps something from being linked; a warning names what will differ here. */
+  readonly severity: 'problem' | 'warning'
+  readonly topic: string | null
+  readonly message: string
+}
+
+export interface CheckedTopic {
+  readonly topic: string
+  readonly partitions: number
+  /** Offsets, so markers and compacted records count. */
+  readonly records: number
+  /** Of one replica, on the source's disks; null: the source does not tell. */
+  readonly bytes: number | null
+  /** The overrides that the topic gets here. */
+  readonly configs: TopicPlan['configs']
+}
+
+/** Runs a step whose refusal is a finding, and not the end of the check. */
+async function refusalOr<T>(
+  step: Promise<T>,
+  onRefusal: (message: string) => void,
+): Promise<T | undefined> {
+  try {
+    return await step
+  } catch (error) {
+    const isUnsupported = error instanceof RequestError && error.fault === 'unsupported'
+    if (
+      !(
+        isUnsupported ||
+        error instanceof KafkaError ||
+        error instanceof ClientError ||
+        error instanceof BadBatchError
+      )
+    )
+      throw error
+    onRefusal(error.message)
+    return undefined
+  }
+}
+
+/** The methods add to `findings`, and throw LinkError and the client's errors. */
+export class LinkCheck {
+  readonly findings: Finding[] = []
+  readonly #scope: LinkScope
+
+  constructor(scope: LinkScope) {
+    this.#scope = scope
+  }
+
+  async topics(): Promise<CheckedTopic[]> {
+    const { source, destination, includesTopic } = this.#scope
+    const topics = (await listTopics(source)).filter(
+      ({ name, internal }) => !internal && includesTopic(name),
+    )
+    const existing = await this.#existing(topics)
+    if ((await levelOfCluster(destination)) < Level.LINK) {
+      this.problem(
+        `this cluster is below feature level ${Level.LINK}: upgrade its nodes, and run "chronik cluster upgrade"`,
+      )
+    }
+    if (topics.length === 0)
+      this.warn("the source has no matching topic that the link's user may describe")
+    const plans = await new TopicPlanner(this.#scope).plan(topics)
+    const sizes = await refusalOr(sizesOf(source, topics.flatMap(availablePartitions)), (why) =>
+      this.warn(`the sizes are not known: ${why}`),
+    )
+    const checked: CheckedTopic[] = []
+    for (const info of topics) {
+      const { name: topic, partitions } = info
+      const plan = plans.get(topic) ?? 'it was deleted just now'
+      const fail = (why: string): void => this.problem(why, topic)
+      const { configs, dropped } = typeof plan === 'string' ? { configs: {}, dropped: [] } : plan
+      if (typeof plan === 'string') fail(plan)
+      for (const config of dropped) this.warn(`not copied: ${config}`, topic)
+      if (info.topicId === ZERO_UUID)
+        this.warn(
+          'no topic id (inter.broker.protocol.version is below 2.8): do not recreate it while it is linked',
+          topic,
+        )
+      const available = availablePartitions(info)
+      if (available.length < partitions.length) fail('some partitions have no leader in the source')
+      if (!existing.has(topic)) {
+        const trial = createTopic(
+          destination,
+          { name: topic, partitions: partitions.length, configs },
+          { validateOnly: true },
+        )
+        await refusalOr(trial, (why) => fail(`this cluster refuses it: ${why}`))
+      }
+      const records = await this.#countRecords(topic, available)
+      const bytes = available
+        .map((one) => sizes?.get(keyOf(one))?.diskBytes ?? NaN)
+        .reduce((a, b) => a + b, 0)
+      checked.push({
+        topic,
+        partitions: partitions.length,
+        records,
+        bytes: Number.isNaN(bytes) ? null : bytes,
+        configs,
+      })
+    }
+    return checked
+  }
+
+  /** How many groups have offsets in the chosen topics. */
+  async groups(): Promise<number> {
+    const { source, includesGroup, includesTopic } = this.#scope
+    const read = retrying(source, { timeoutMs: source.requestTimeoutMs }, () =>
+      allCommitted(source),
+    )
+    const all = await refusalOr(read, (why) =>
+      this.problem(`the source's groups can't be read: ${why}`),
+    )
+    return (all ?? []).filter(
+      ({ group, topics }) => includesGroup(group) && topics.some(({ name }) => includesTopic(name)),
+    ).length
+  }
+
+  problem(message: string, topic: string | null = null): void {
+    this.findings.push({ severity: 'problem', topic, message })
+  }
+
+  warn(message: string, topic: string | null = null): void {
+    this.findings.push({ severity: 'warning', topic, message })
+  }
+
+  /** The topics of this cluster. */
+  async #existing(topics: readonly TopicInfo[]): Promise<ReadonlySet<string>> {
+    const { destination, sourceClusterId } = this.#scope
+    const links = new Map(
+      (await describeLinks(destination, { includePartitions: false })).map((link) => [
+        link.name,
+        link,
+      ]),
+    )
+    const existing = new Set((await listTopics(destination)).map(({ name }) => name))
+    for (const { name, topicId } of topics.filter((topic) => existing.has(topic.name))) {
+      const link = links.get(name)
+      if (
+        link?.sourceClusterId !== sourceClusterId ||
+        ![topicId, ZERO_UUID].includes(link.sourceTopicId)
+      ) {
+        this.problem(
+          'this cluster has another topic of that name; delete it here, or add --exclude',
+          name,
+        )
+      } else if (!isLinked(link)) {
+        this.warn('already promoted, and no longer copied', name)
+      }
+    }
+    return existing
+  }
+
+  /** Also reads the oldest batch of each partition, which shows an old record format or a missing Read ACL. */
+  async #countRecords(topic: string, partitions: readonly TopicPartition[]): Promise<number> {
+    const { source } = this.#scope
+    const fail = (why: string): void =>
+      this.problem(`it can't be copied from the source: ${why}`, topic)
+    const ranges = (await refusalOr(rangesOf(source, partitions), fail)) ?? []
+    const filled = ranges.filter(({ start, end }) => start < end)
+    await refusalOr(
+      mapPartitions(filled, (one) => storedBatches(source, one, one.start, 1).next()),
+      fail,
+    )
+    return filled.reduce((sum, { start, end }) => sum + end - start, 0)
+  }
+}
+
+const availablePartitions = ({ name: topic, partitions }: TopicInfo): TopicPartition[] =>
+  partitions.filter(({ leader }) => leader >= 0).map(({ partition }) => ({ topic, partition }))
+
+async function rangesOf(cluster: Cluster, partitions: readonly TopicPartition[]) {
+  const find = (at: 'beginning' | 'end') =>
+    findOffsets(
+      cluster,
+      partitions.map((one) => ({ ...one, at })),
+    )
+  const [starts, ends] = await Promise.all([find('beginning'), find('end')])
+  return partitions.map((one, i) => ({ ...one, start: starts[i]!.offset, end: ends[i]!.offset }))
+}
+
+/** Warnings about clients of the source that could not authenticate here. No Kafka API returns a password. */
+export async function userWarnings({ source, destination }: Clusters): Promise<string[]> {
+  const warnings: string[] = []
+  const unknown = (which: string) => (why: string) =>
+    void warnings.push(`the users of ${which} are not all known: ${why}`)
+  const present = await refusalOr(listUsers(destination), unknown('this cluster'))
+  if (present === undefined) return warnings
+  const known = new Set(['*', 'ANONYMOUS', ...present.map(({ name }) => name)])
+  const scram = (await refusalOr(listUsers(source), unknown('the source'))) ?? []
+  const missing = scram.map(({ name }) => name).filter((name) => !known.has(name))
+  if (missing.length > 0) {
+    warnings.push(
+      `passwords can't be read from the source; create these SCRAM users here with "chronik user add": ${missing.join(', ')}`,
+    )
+  }
+  const acls = (await refusalOr(readAcls(source), unknown('the source'))) ?? []
+  const named = new Set(acls.flatMap(({ principal }) => /^User:(.*)/s.exec(principal)?.[1] ?? []))
+  const others = [...named].filter((name) => !known.has(name) && !missing.includes(name))
+  if (others.length > 0) {
+    warnings.push(
+      `ACLs name these principals, who need a password, a trusted certificate or an OAuth token here: ${others.toSorted().join('; ')}`,
+    )
+  }
+  return warnings
+}

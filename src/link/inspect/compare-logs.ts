@@ -1,0 +1,178 @@
+// Compares a partition with its copy. Batches must have the same offsets, checksum and transaction outcome. Each cluster compacts on its
+// own schedule, so in a compacted topic a record may be on one side only, provided that a later record has its key.
+
+import { hash } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
+import { baseOffsetAt, crcAt, isControlAt, recordCountAt } from '../../records/batch-header.ts'
+import { type LogRecord, recordsOf } from '../../records/read.ts'
+import type { StoredBatch } from './batch-reader.ts'
+
+export type Batches = AsyncIterator<StoredBatch, undefined> | Iterator<StoredBatch, undefined>
+
+export interface Comparison {
+  /** Found equal on both sides, markers not counted. */
+  readonly records: number
+  /** The first one; null: there is none. */
+  readonly difference: string | null
+}
+
+interface Range {
+  readonly start: number
+  /** Exclusive. */
+  readonly end: number
+  readonly isCompacted: boolean
+}
+
+interface LoneRecord {
+  readonly isInSource: boolean
+  readonly offset: number
+}
+
+type Pair = readonly [source: StoredBatch | undefined, copy: StoredBatch | undefined]
+
+/** About 50 MB for each partition that is being compared. */
+const UNMATCHED_KEYS_MAX = 500_000
+
+const onlyOn = (isInSource: boolean, offset: number): string =>
+  `offset ${offset} is ${isInSource ? 'in the source and missing here' : 'here and missing in the source'}`
+
+/** `open` reads both logs from the start of the range. */
+export async function compareLogs(
+  open: () => readonly [source: Batches, copy: Batches],
+  range: Range,
+): Promise<Comparison> {
+  const comparer = new Comparer(range)
+  const difference =
+    (await walk(...open(), comparer, range)) ??
+    (await lostTombstone(open, comparer.loneTombstones, range))
+  return { records: comparer.records, difference }
+}
+
+/** Compaction removes a tombstone only after the values that it deletes. */
+async function lostTombstone(
+  open: () => readonly Batches[],
+  tombstones: ReadonlyMap<string, LoneRecord>,
+  range: Range,
+): Promise<string | null> {
+  if (tombstones.size === 0) return null
+  for (const [side, batches] of open().entries()) {
+    for (
+      let batch;
+      (batch = (await batches.next()).value) !== undefined && batch.next <= range.end;
+    ) {
+      for (const record of committedIn(batch, range).values()) {
+        const lone = tombstones.get(keyOf(record))
+        if (lone?.isInSource !== (side === 1) || record.value === null) continue
+        if (record.offset < lone.offset) return onlyOn(lone.isInSource, lone.offset)
+      }
+    }
+  }
+  return null
+}
+
+/** Returns the first difference. */
+async function walk(
+  source: Batches,
+  copy: Batches,
+  comparer: Comparer,
+  range: Range,
+): Promise<string | null> {
+  let [a, b] = (await Promise.all([source.next(), copy.next()])).map(({ value }) => value)
+  while (a !== undefined || b !== undefined) {
+    const next = Math.min(a?.next ?? Infinity, b?.next ?? Infinity)
+    const pair: Pair = [a?.next === next ? a : undefined, b?.next === next ? b : undefined]
+    // Beyond the end, records only explain what compaction removed before it.
+    if (next > range.end) comparer.supersede(pair)
+    else {
+      const difference = comparer.compare(pair)
+      if (difference !== null) return difference
+    }
+    if (next >= range.end && comparer.unmatched === null) break
+    if (pair[0] !== undefined) a = (await source.next()).value
+    if (pair[1] !== undefined) b = (await copy.next()).value
+  }
+  return comparer.unmatched
+}
+
+class Comparer {
+  records = 0
+  readonly #range: Range
+  /** By the digest of their key: records on one side only that nothing has superseded yet. */
+  readonly #unmatched = new Map<string, LoneRecord>()
+  /** Likewise; the other side may have expired them. */
+  readonly loneTombstones = new Map<string, LoneRecord>()
+
+  constructor(range: Range) {
+    this.#range = range
+  }
+
+  get unmatched(): string | null {
+    const [first] = this.#unmatched.values()
+    return first === undefined ? null : onlyOn(first.isInSource, first.offset)
+  }
+
+  supersede(batches: readonly (StoredBatch | undefined)[]): void {
+    if (this.#unmatched.size + this.loneTombstones.size === 0) return
+    for (const batch of batches) {
+      for (const record of committedIn(batch, this.#range).values()) this.#forget(keyOf(record))
+    }
+  }
+
+  compare([a, b]: Pair): string | null {
+    const offset = baseOffsetAt((a ?? b)!.bytes, 0)
+    if (a !== undefined && b !== undefined) {
+      if (a.isAborted !== b.isAborted) {
+        return `the transaction at offset ${offset} is aborted only ${a.isAborted ? 'in the source' : 'here'}`
+      }
+      if (crcAt(a.bytes, 0) === crcAt(b.bytes, 0) && a.bytes.length === b.bytes.length) {
+        if (!isControlAt(a.bytes, 0)) this.records += recordCountAt(a.bytes, 0)
+        this.supersede([a])
+        return null
+      }
+      if (!this.#range.isCompacted)
+        return `the batches at offset ${offset} have different checksums`
+    }
+    return this.#range.isCompacted ? this.#compareRecords([a, b]) : onlyOn(a !== undefined, offset)
+  }
+
+  #forget(key: string): void {
+    this.#unmatched.delete(key)
+    this.loneTombstones.delete(key)
+  }
+
+  #compareRecords([a, b]: Pair): string | null {
+    const [source, copy] = [committedIn(a, this.#range), committedIn(b, this.#range)]
+    for (const [offset, record] of [...new Map([...source, ...copy])].toSorted(
+      ([x], [y]) => x - y,
+    )) {
+      const key = keyOf(record)
+      const original = source.get(offset)
+      this.#forget(key)
+      if (original !== undefined && copy.has(offset)) {
+        if (!isDeepStrictEqual(contentOf(original), contentOf(record)))
+          return `the records at offset ${offset} differ`
+        this.records += 1
+      } else if (record.key !== null) {
+        const lone = record.value === null ? this.loneTombstones : this.#unmatched
+        lone.set(key, { isInSource: original !== undefined, offset })
+      }
+    }
+    if (this.#unmatched.size + this.loneTombstones.size <= UNMATCHED_KEYS_MAX) return null
+    return `more than ${UNMATCHED_KEYS_MAX} keys have records on one side only; verify again when both clusters have compacted`
+  }
+}
+
+/** By offset. */
+function committedIn(batch: StoredBatch | undefined, { start }: Range): Map<number, LogRecord> {
+  if (batch === undefined || batch.isAborted || isControlAt(batch.bytes, 0)) return new Map()
+  const records = [...recordsOf(batch.bytes, 0)].filter(({ offset }) => offset >= start)
+  return new Map(records.map((record) => [record.offset, record]))
+}
+
+const digestOf = (bytes: Uint8Array | string | null): string =>
+  bytes === null ? '' : hash('sha256', bytes, 'binary')
+const keyOf = ({ key }: LogRecord): string => digestOf(key)
+const contentOf = ({ timestampMs, key, value, headers }: LogRecord): unknown => [
+  timestampMs,
+  ...[{ key, value }, ...headers].flatMap((part) => [digestOf(part.key), digestOf(part.value)]),
+]

@@ -1,0 +1,150 @@
+// Reads the linked topics from both clusters and compares them. It writes nothing, and may run beside the link.
+
+import { isLinked } from '../../base/topic-link.ts'
+import { configsOfTopics } from '../../client/admin-configs.ts'
+import { listTopics } from '../../client/admin-topics.ts'
+import { KafkaError } from '../../client/client-error.ts'
+import type { Cluster, TopicInfo } from '../../client/cluster.ts'
+import { findOffsets, type TopicPartition } from '../../client/partition-offsets.ts'
+import { ZERO_UUID } from '../../protocol/schema.ts'
+import { BadBatchError } from '../../records/read.ts'
+import { describeLinks } from '../link-state.ts'
+import type { LinkedTopic } from '../link-types.ts'
+import { isCompacted } from '../metadata/config-translation.ts'
+import type { LinkScope } from '../metadata/scope.ts'
+import { mapPartitions, storedBatches } from './batch-reader.ts'
+import { compareLogs, type Comparison } from './compare-logs.ts'
+
+export interface VerifiedTopic {
+  readonly topic: string
+  readonly equalRecords: number
+  /** Offsets of the source that are not copied yet, or lie behind an open transaction. */
+  readonly notCompared: number
+  /** The first difference of each partition; partition null: of the whole topic. */
+  readonly differences: readonly { readonly partition: number | null; readonly message: string }[]
+}
+
+interface Subject extends TopicPartition {
+  readonly link: LinkedTopic
+  readonly isCompacted: boolean
+}
+
+type VerifiedPartition = Comparison & { readonly notCompared: number }
+
+/** Retention may overtake a comparison, which then begins again. */
+const ATTEMPTS_MAX = 5
+
+/** Sorted by name. Throws LinkError and the client's errors. */
+export async function verifyLink(
+  scope: LinkScope,
+  onProgress: (done: number, total: number) => void,
+): Promise<VerifiedTopic[]> {
+  const links = (await describeLinks(scope.destination)).filter(
+    ({ sourceClusterId }) => sourceClusterId === scope.sourceClusterId,
+  )
+  const copies = new Map(links.map((link) => [link.name, link]))
+  const listed = (await listTopics(scope.source)).filter(({ internal }) => !internal)
+  const originals = new Map(listed.map((topic) => [topic.name, topic]))
+  const names = [...new Set([...originals.keys(), ...copies.keys()])]
+    .filter(scope.includesTopic)
+    .toSorted()
+  const problemOf = (name: string): string | undefined =>
+    whyIncomparable(originals.get(name), copies.get(name))
+  const comparable = names.filter((name) => problemOf(name) === undefined)
+  const configs = await Promise.all(
+    [scope.source, scope.destination].map((cluster) => configsOfTopics(cluster, comparable)),
+  )
+  const subjects = comparable.flatMap((topic) =>
+    originals.get(topic)!.partitions.map(({ partition }) => ({
+      ...{ topic, partition, link: copies.get(topic)! },
+      isCompacted: configs.some((side) => isCompacted(side.get(topic) ?? [])),
+    })),
+  )
+  let done = 0
+  const results = await mapPartitions(subjects, async (subject) => {
+    const result = await verifyPartition(scope, subject)
+    onProgress(++done, subjects.length)
+    return { ...subject, ...result }
+  })
+  const byTopic = Map.groupBy(results, ({ topic }) => topic)
+  return names.map((topic) => {
+    const partitions = byTopic.get(topic) ?? []
+    return {
+      topic,
+      equalRecords: partitions.reduce((sum, { records }) => sum + records, 0),
+      notCompared: partitions.reduce((sum, { notCompared }) => sum + notCompared, 0),
+      differences: [
+        { partition: null, difference: problemOf(topic) ?? null },
+        ...partitions,
+      ].flatMap(({ partition, difference }) =>
+        difference === null ? [] : { partition, message: difference },
+      ),
+    }
+  })
+}
+
+function whyIncomparable(
+  original: TopicInfo | undefined,
+  copy: LinkedTopic | undefined,
+): string | undefined {
+  if (copy === undefined) return 'it is not linked'
+  if (original === undefined) return 'the source no longer has it'
+  if (original.errorCode !== 0) return new KafkaError(original.errorCode, 'the source').message
+  if (![original.topicId, ZERO_UUID].includes(copy.sourceTopicId))
+    return 'it was deleted and created again in the source'
+  const { length } = original.partitions
+  return length > copy.partitionCount
+    ? `it has ${length} partitions in the source and ${copy.partitionCount} here`
+    : undefined
+}
+
+async function verifyPartition(scope: LinkScope, subject: Subject): Promise<VerifiedPartition> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await comparePartition(scope, subject)
+    } catch (error) {
+      if (error instanceof BadBatchError)
+        return { records: 0, notCompared: 0, difference: error.message }
+      const isOvertaken = error instanceof KafkaError && error.error === 'OFFSET_OUT_OF_RANGE'
+      if (!isOvertaken || attempt === ATTEMPTS_MAX) throw error
+    }
+  }
+}
+
+async function comparePartition(
+  { source, destination }: LinkScope,
+  subject: Subject,
+): Promise<VerifiedPartition> {
+  // The copy first: its offsets never exceed those that the source has later.
+  const here = await boundsOf(destination, subject)
+  const there = await boundsOf(source, subject)
+  const isPromoted = !isLinked(subject.link)
+  const reported = subject.link.partitions.get(subject.partition)
+  const copiedEnd = isPromoted ? (reported?.end ?? 0) : here.end
+  const start = Math.max(here.start, there.start)
+  const end = Math.min(copiedEnd, here.stable, there.stable)
+  let { records, difference }: Comparison =
+    start >= end
+      ? { records: 0, difference: null }
+      : await compareLogs(
+          () => [storedBatches(source, subject, start), storedBatches(destination, subject, start)],
+          { ...subject, start, end },
+        )
+  if (copiedEnd > there.end || (isPromoted && copiedEnd < there.end)) {
+    difference ??= `the copy ends at offset ${copiedEnd}, and the source at ${there.end}`
+  }
+  if (!isPromoted && here.start > there.start) {
+    difference ??= `the copy begins at offset ${here.start}, and the source at ${there.start}`
+  }
+  difference ??= reported?.stopped ?? null
+  return { records, difference, notCompared: Math.max(0, there.end - Math.max(start, end)) }
+}
+
+async function boundsOf(cluster: Cluster, { topic, partition }: TopicPartition) {
+  const [[start], [stable], [end]] = await Promise.all([
+    findOffsets(cluster, [{ topic, partition, at: 'beginning' }]),
+    findOffsets(cluster, [{ topic, partition, at: 'end' }], undefined, 'read_committed'),
+    findOffsets(cluster, [{ topic, partition, at: 'end' }]),
+  ])
+  return { start: start!.offset, stable: stable!.offset, end: end!.offset }
+}

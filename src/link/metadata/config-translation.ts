@@ -1,0 +1,96 @@
+// Which configs a linked topic needs here to behave as it does in the source.
+
+import type { TopicDefaults } from '../../backup/topic-defaults.ts'
+import { LONG_MAX_TEXT } from '../../base/config/definition.ts'
+import { parseConfig } from '../../base/config/parse.ts'
+import { topicConfigs } from '../../base/config/topic-configs.ts'
+import { definitionOf } from '../../base/config/validate.ts'
+import type { ConfigEntry } from '../../client/admin-configs.ts'
+
+type Entry = Pick<ConfigEntry, 'name' | 'value' | 'source'>
+
+export interface DestinationSettings {
+  /** Of each node: the defaults that decide which records are deleted or refused. */
+  readonly defaults: readonly TopicDefaults[]
+  readonly hasTieredStorage: boolean
+}
+
+export interface Translation {
+  readonly configs: Readonly<Record<string, string>>
+  /** Configs that somebody set in the source and that do not apply here, each with the reason. */
+  readonly dropped: readonly string[]
+}
+
+/** Kafka 3.6 split it into a limit for the past and one for the future (KIP-937). */
+const TIMESTAMP_DIFFERENCE = 'message.timestamp.difference.max.ms'
+const TIMESTAMP_LIMITS = ['message.timestamp.before.max.ms', 'message.timestamp.after.max.ms']
+/** They name the source's brokers, or concern record formats that no linked topic has. */
+const SOURCE_ONLY =
+  /\.throttled\.replicas$|^chronik\.|^message\.(format\.version|downconversion\.enable)$/
+const TIERING = /^(remote|local\.retention)\./
+
+const valueIn = (entries: readonly Entry[], name: string): string | undefined =>
+  entries.find((entry) => entry.name === name)?.value ?? undefined
+
+export const usesTiering = (entries: readonly Entry[]): boolean =>
+  valueIn(entries, 'remote.storage.enable') === 'true'
+export const isCompacted = (entries: readonly Entry[]): boolean =>
+  valueIn(entries, 'cleanup.policy')?.includes('compact') === true
+
+/** `entries`: the topic's effective configs in the source. A text says why the topic can't be linked. */
+export function translateConfigs(
+  entries: readonly Entry[],
+  destination: DestinationSettings,
+): Translation | string {
+  const format = valueIn(entries, 'message.format.version') ?? ''
+  if (/^0\.(8|9|10)\./.test(format)) {
+    return `message.format.version=${format} is older than 0.11; raise it, and wait until retention has deleted the old records`
+  }
+  if (valueIn(entries, 'chronik.restoring') === 'true') return 'the source is still restoring it'
+  const configs: Record<string, string> = {}
+  const dropped: string[] = []
+  const keepsTiering = usesTiering(entries) && destination.hasTieredStorage
+  if (usesTiering(entries) && !keepsTiering) {
+    dropped.push(
+      'remote.storage.enable=true: this cluster has no tiered storage, so its disks must hold all records',
+    )
+  }
+  for (const { name, value, source } of withTimestampLimits(entries)) {
+    if (value === null || SOURCE_ONLY.test(name) || (TIERING.test(name) && !keepsTiering)) continue
+    const refusal = refusalOf(name, value)
+    if (refusal === undefined) {
+      if (source === 'topic' || mustPin({ name, value, source }, destination)) configs[name] = value
+    } else if (source !== 'built in') {
+      dropped.push(`${name}=${value}: ${refusal}`)
+    }
+  }
+  return { configs, dropped }
+}
+
+function refusalOf(name: string, value: string): string | undefined {
+  const definition = definitionOf(topicConfigs, name)
+  if (definition === undefined) return 'Chronik has no such config'
+  const parsed = parseConfig(name, definition, value, { honoured: false })
+  return parsed.ok ? definition.refuse(parsed.value) : parsed.message
+}
+
+/** Whether a value that the topic inherits from the source's brokers becomes an override here. */
+function mustPin({ name, value, source }: Entry, { defaults }: DestinationSettings): boolean {
+  const ofNodes = defaults.flatMap((node) => node.get(name) ?? [])
+  // Kafka's own tuning does not override this cluster's.
+  if (ofNodes.length === 0 && source === 'built in') return false
+  if (name === 'min.insync.replicas') return ofNodes.some((here) => Number(value) > Number(here))
+  return [definitionOf(topicConfigs, name)?.defaultText, ...ofNodes].some((here) => here !== value)
+}
+
+function withTimestampLimits(entries: readonly Entry[]): readonly Entry[] {
+  const difference = entries.find(({ name }) => name === TIMESTAMP_DIFFERENCE)
+  if (difference === undefined) return entries
+  const unset = TIMESTAMP_LIMITS.filter(
+    (name) => (valueIn(entries, name) ?? LONG_MAX_TEXT) === LONG_MAX_TEXT,
+  )
+  return [
+    ...entries.filter((entry) => entry !== difference && !unset.includes(entry.name)),
+    ...unset.map((name) => ({ ...difference, name })),
+  ]
+}

@@ -1,0 +1,91 @@
+// Plans the linked topics from their configs in the source and the defaults of the destination.
+
+import { readTopicDefaults } from '../../backup/topic-defaults.ts'
+import { LINK_LEDGER_TOPIC } from '../../base/link-status.ts'
+import { configsOfTopics } from '../../client/admin-configs.ts'
+import { createTopic } from '../../client/admin-topics.ts'
+import { KafkaError } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { retrying } from '../../client/retrying.ts'
+import type { TopicPlan } from '../link-types.ts'
+import {
+  type DestinationSettings,
+  usesTiering,
+  translateConfigs,
+  type Translation,
+} from './config-translation.ts'
+import { type Clusters, needing } from './scope.ts'
+
+/** The defaults come from every node, so they are not read for every plan. */
+const DEFAULTS_REUSE_MS = 60_000
+
+export class TopicPlanner {
+  readonly #clusters: Clusters
+  #known:
+    | { readonly defaults: DestinationSettings['defaults']; readonly untilMs: number }
+    | undefined
+
+  constructor(clusters: Clusters) {
+    this.#clusters = clusters
+  }
+
+  /** A text says why the topic can't be linked; a deleted topic is left out. Throws LinkError, KafkaError, RequestError. */
+  async plan(
+    topics: readonly { readonly name: string }[],
+  ): Promise<Map<string, (TopicPlan & Translation) | string>> {
+    const { source, destination } = this.#clusters
+    const described = await configsOfTopics(
+      source,
+      topics.map(({ name }) => name),
+    )
+    const needsTiering = [...described.values()].some(
+      (entries) => entries !== null && usesTiering(entries),
+    )
+    const here = {
+      defaults: await this.#defaults(),
+      hasTieredStorage: needsTiering && (await hasTieredStorage(destination)),
+    }
+    return new Map(
+      Array.from(described, ([name, entries]) => {
+        const translation =
+          entries === null
+            ? 'the link needs the DescribeConfigs ACL on it in the source'
+            : translateConfigs(entries, here)
+        // The source's replication factor means something else here: a Raft group of two survives no failure.
+        return [
+          name,
+          typeof translation === 'string' ? translation : { ...translation, replicationFactor: -1 },
+        ]
+      }),
+    )
+  }
+
+  async #defaults(): Promise<DestinationSettings['defaults']> {
+    const { destination } = this.#clusters
+    const nowMs = destination.env.clock.monotonicMs()
+    if (this.#known === undefined || nowMs >= this.#known.untilMs) {
+      const read = retrying(destination, { timeoutMs: destination.requestTimeoutMs }, async () => {
+        const { nodes } = await destination.refresh([])
+        return Promise.all(nodes.map((node) => readTopicDefaults(destination, node)))
+      })
+      const defaults = await needing('DescribeConfigs on this cluster', read)
+      this.#known = { defaults, untilMs: nowMs + DEFAULTS_REUSE_MS }
+    }
+    return this.#known.defaults
+  }
+}
+
+async function hasTieredStorage(destination: Cluster): Promise<boolean> {
+  const configs = { 'remote.storage.enable': 'true', 'cleanup.policy': 'delete' }
+  try {
+    await createTopic(
+      destination,
+      { name: `${LINK_LEDGER_TOPIC}_probe`, partitions: 1, configs },
+      { validateOnly: true },
+    )
+    return true
+  } catch (error) {
+    if (error instanceof KafkaError && error.error === 'INVALID_CONFIG') return false
+    throw error
+  }
+}

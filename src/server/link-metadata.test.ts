@@ -1,0 +1,133 @@
+// ACLs and quotas between two nodes in this process. Every round starts without memory, as after a restart of the link.
+
+import assert from 'node:assert/strict'
+import { after, before, test } from 'node:test'
+import { parseAddresses } from '../base/given-values.ts'
+import { LINK_LEDGER_TOPIC } from '../base/link-status.ts'
+import { addAccessRules, removeAccessRules } from '../client/admin-access.ts'
+import { alterQuotas, listQuotas } from '../client/admin-quotas.ts'
+import { Cluster } from '../client/cluster.ts'
+import { Producer } from '../client/producer.ts'
+import { nodeEnv } from '../env/node/node-env.ts'
+import {
+  type AccessRule,
+  ALL_OPERATIONS,
+  PatternType,
+  Permission,
+} from '../security/access-rule.ts'
+import { AclOperation, AclResource, CLUSTER_NAME } from '../security/rights.ts'
+import { Chronik } from './chronik.ts'
+import { readAcls, syncAcls } from '../link/metadata/acls.ts'
+import { syncQuotas } from '../link/metadata/quotas.ts'
+import type { LinkScope } from '../link/metadata/scope.ts'
+
+const closings: (() => unknown)[] = []
+let scope: LinkScope
+
+async function start(): Promise<Cluster> {
+  const node = await Chronik.start({
+    config: {
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'allow.everyone.if.no.acl.found': 'true',
+    },
+  })
+  const cluster = new Cluster(nodeEnv(), { bootstrap: parseAddresses(node.bootstrap, 'test') })
+  closings.push(
+    () => cluster.close(),
+    () => node.stop(),
+  )
+  return cluster
+}
+
+before(async () => {
+  scope = {
+    source: await start(),
+    destination: await start(),
+    sourceClusterId: 'source',
+    includesTopic: (name) => name !== 'excluded',
+    includesGroup: () => true,
+  }
+})
+after(async () => {
+  for (const close of closings) await close()
+})
+
+const ROUND = { promoted: [], dryRun: false }
+const acl = (resourceName: string, other: Partial<AccessRule> = {}): AccessRule => ({
+  ...{ resourceType: AclResource.topic, resourceName, patternType: PatternType.literal },
+  ...{ principal: 'User:alice', host: '*', operation: AclOperation.write },
+  ...{ permission: Permission.allow, ...other },
+})
+const aclsHere = async (): Promise<string> =>
+  (await readAcls(scope.destination))!
+    .map(({ resourceName }) => resourceName)
+    .toSorted()
+    .join(' ')
+const quotasHere = async () =>
+  Object.fromEntries(
+    (await listQuotas(scope.destination)).map(({ entity, values }) => [
+      entity.user,
+      values['producer_byte_rate'],
+    ]),
+  )
+const setQuota = (cluster: Cluster, user: string, rate: number | null) =>
+  alterQuotas(cluster, { user }, { producer_byte_rate: rate })
+
+async function writeLedger(key: string): Promise<void> {
+  const producer = new Producer(scope.destination, { idempotent: false })
+  await producer
+    .send({ topic: LINK_LEDGER_TOPIC, key: Buffer.from(key), value: new Uint8Array(0) })
+    .finally(() => producer.abort())
+}
+
+test('the link removes only its own ACLs, and none that promoted topics may need', async () => {
+  const deny = { permission: Permission.deny }
+  const acls = [
+    ...['both', 'excluded', 'moved', 'plain'].map((name) => acl(name)),
+    ...[acl('denied', deny), acl('fence', { ...deny, principal: 'User:*' })],
+    acl('group', { resourceType: AclResource.group }),
+  ]
+  await addAccessRules(scope.destination, [acl('both'), acl('local')])
+  await addAccessRules(scope.source, acls)
+  assert.equal((await syncAcls(scope, { ...ROUND, dryRun: true })).count, 5)
+  assert.equal(await aclsHere(), 'both local')
+  assert.match((await syncAcls(scope, ROUND)).notes.join(), /fence" is not copied/)
+  await removeAccessRules(scope.source, acls)
+  await syncAcls({ ...scope, sourceClusterId: 'another' }, ROUND)
+  assert.equal(await aclsHere(), 'both denied group local moved plain')
+  assert.equal((await syncAcls(scope, { ...ROUND, promoted: ['moved'] })).notes.length, 2)
+  assert.equal(await aclsHere(), 'both group local moved')
+  await addAccessRules(scope.destination, [acl('plain')])
+  await syncAcls(scope, ROUND)
+  assert.equal(await aclsHere(), 'both local plain')
+  const foreign = [acl('plain', { ...deny, principal: 'Group:guests' })]
+  await addAccessRules(scope.source, foreign)
+  await assert.rejects(syncAcls(scope, ROUND), /can't be enforced here/)
+  await removeAccessRules(scope.source, foreign)
+})
+
+test('quotas follow the source until an operator changes them, or a topic is promoted', async () => {
+  for (const user of ['a', 'b', 'c']) await setQuota(scope.source, user, 1)
+  await syncQuotas(scope, ROUND)
+  await setQuota(scope.source, 'a', 2)
+  await setQuota(scope.source, 'b', null)
+  await setQuota(scope.destination, 'c', 9)
+  await syncQuotas(scope, { ...ROUND, promoted: ['moved'] })
+  assert.deepEqual(await quotasHere(), { a: 1, b: 1, c: 9 })
+  assert.match((await syncQuotas(scope, ROUND)).notes.join(), /user c .* set to 9 here/)
+  assert.deepEqual(await quotasHere(), { a: 2, c: 9 })
+})
+
+test('ledger records of version 1 keep their meaning, and writing them needs Alter on the cluster', async () => {
+  await addAccessRules(scope.destination, [acl('stored')])
+  await setQuota(scope.destination, 'stored', 5)
+  await writeLedger('1 acl source b_AS5Elv6LC3shB3e8toYTYayX_gONh-dZEu_IMRV5A')
+  await writeLedger('1 quota source yyOfNDItFm3qPnyb4vGnN-fIXvShT4EJogLddv6RDqk')
+  await syncAcls(scope, ROUND)
+  await syncQuotas(scope, ROUND)
+  assert.doesNotMatch(JSON.stringify([await aclsHere(), await quotasHere()]), /stored/)
+  await addAccessRules(scope.destination, [
+    acl(CLUSTER_NAME, { resourceType: AclResource.cluster, operation: ALL_OPERATIONS }),
+  ])
+  await assert.rejects(writeLedger('1 acl source any'), /TOPIC_AUTHORIZATION_FAILED/)
+})
