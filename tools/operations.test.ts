@@ -29,8 +29,8 @@ test('every alert leads to a section of docs/alerts.md, and is tested', () => {
   )
 })
 
-test('alerts and dashboard ask for metrics that nodes and backups have', () => {
-  const pages = read('docs/metrics.md') + read('docs/backup.md')
+test('alerts and dashboard ask for metrics that nodes, backups and links have', () => {
+  const pages = read('docs/metrics.md') + read('docs/backup.md') + read('docs/link.md')
   const known = new Set(all(pages, /^\| `(\w+)`/gm))
   const asked = all(rules + dashboardText(), /\b((?:chronik|process)_\w+)/g)
   const unknown = asked.filter(

@@ -37,6 +37,7 @@ export type GroupMember = GroupDetail['memberList'][number]
 export type GroupOffset = GroupDetail['offsets'][number]
 export type QueueFigures = NonNullable<GroupDetail['queue']>
 
+export type LinkPage = Answer<'links'>
 export type TransactionPage = Answer<'transactions'>
 export type TransactionRow = TransactionPage['transactions'][number]
 export type TransactionDetail = Answer<'transaction'>

@@ -389,6 +389,30 @@ tests:
           - { labels: '{alertname="ChronikConnectionsRefused", instance="refused-ill", listener="PLAINTEXT"}', value: 1 }
           - { labels: '{alertname="ChronikCertificateExpires", instance="expires-ill", listener="SSL"}', value: 1 }
 
+  - name: cluster links
+    interval: 1m
+    input_series:
+      - { series: 'chronik_link_up{job="well"}', values: 1x20 }
+      - { series: 'chronik_link_lag_seconds{job="well"}', values: 59x20 }
+      - { series: 'chronik_link_up{job="down"}', values: 0x20 }
+      - { series: 'chronik_link_lag_seconds{job="down"}', values: 900x20 }
+      - { series: 'chronik_link_up{job="slow"}', values: 1x20 }
+      - { series: 'chronik_link_lag_seconds{job="slow"}', values: 61x20 }
+      - { series: 'chronik_link_skipped_topics{job="well"}', values: 0x20 }
+      - { series: 'chronik_link_skipped_topics{job="topics"}', values: 1x20 }
+      - { series: 'chronik_link_metadata_failing{job="acls"}', values: 1x20 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 4m
+        exp_samples: []
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="ChronikLinkDown", job="down"}', value: 1 }
+          - { labels: '{alertname="ChronikLinkBehind", job="slow"}', value: 1 }
+          - { labels: '{alertname="ChronikLinkIncomplete", job="topics"}', value: 1 }
+          - { labels: '{alertname="ChronikLinkIncomplete", job="acls"}', value: 1 }
+
   - name: descriptors, memory, restarts
     interval: 1m
     input_series:

@@ -269,7 +269,7 @@ async function startParts(
   closing.add('broker', () => broker.close())
   declareClusterMetrics(metrics, {
     ...{ nodeId, host, controller, groups },
-    ...{ timers: env.timers, cluster: node.cluster, share: broker.share },
+    ...{ clock: env.clock, timers: env.timers, cluster: node.cluster, share: broker.share },
     partitions: broker.partitions,
   })
   const scaling = openScaling({ ...shared, dataDir, node, log, closing })

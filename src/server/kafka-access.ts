@@ -3,10 +3,12 @@
 import type { Here, KafkaAccess } from '../admin/api/here.ts'
 import type { ChaosReports } from '../admin/chaos-reports.ts'
 import type { ClusterAdmin } from '../admin/cluster-admin.ts'
+import { LinkedTopics } from '../admin/linked-topics.ts'
 import type { LossAdmin } from '../admin/loss-admin.ts'
 import type { Watching } from '../admin/watch/watching.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { Producer } from '../client/producer.ts'
+import type { MetadataView } from '../controller/metadata-view.ts'
 import { Limiter } from '../env/limiter.ts'
 import type { NetAddress } from '../env/network.ts'
 import { NodeClient, type NodeClientOptions, REQUEST_MS_MAX } from './node-client.ts'
@@ -16,6 +18,7 @@ const SCANS_MAX = 2
 
 export interface KafkaAccessOptions extends NodeClientOptions {
   readonly admin: ClusterAdmin
+  readonly controller: MetadataView
   readonly watching: Watching
   readonly reports: ChaosReports
   readonly losses: LossAdmin
@@ -40,7 +43,20 @@ export class NodeKafkaAccess implements KafkaAccess {
     const { timers } = env
     const { watch, feed } = watching
     const scans = this.#scans
-    return { admin, losses, cleaner, timers, kafka: this, watch, feed, reports, scans, registry }
+    const links = new LinkedTopics(this.#options.controller, env.clock)
+    return {
+      links,
+      admin,
+      losses,
+      cleaner,
+      timers,
+      kafka: this,
+      watch,
+      feed,
+      reports,
+      scans,
+      registry,
+    }
   }
 
   get cluster(): Cluster {

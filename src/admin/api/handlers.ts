@@ -5,6 +5,7 @@ import { chaosHandlers } from './handlers/chaos.ts'
 import { clusterHandlers } from './handlers/cluster.ts'
 import { configHandlers } from './handlers/configs.ts'
 import { groupHandlers } from './handlers/groups.ts'
+import { linkHandlers } from './handlers/links.ts'
 import { recordHandlers } from './handlers/records.ts'
 import { scalingHandlers } from './handlers/scaling.ts'
 import { securityHandlers } from './handlers/security.ts'
@@ -22,6 +23,7 @@ export const handlers: Handlers<Operations> = {
   ...scalingHandlers,
   ...tierHandlers,
   ...topicHandlers,
+  ...linkHandlers,
   ...recordHandlers,
   ...groupHandlers,
   ...transactionHandlers,

@@ -8,6 +8,7 @@ import type { NetAddress } from '../../env/network.ts'
 import { ApiError } from '../errors.ts'
 import type { ChaosReports } from '../chaos-reports.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
+import type { LinkedTopics } from '../linked-topics.ts'
 import type { LossAdmin } from '../loss-admin.ts'
 import type { TierAdmin } from '../../tiering/tier-admin.ts'
 import type { RegistryService } from '../../registry/registry-service.ts'
@@ -27,6 +28,7 @@ export interface Here {
   readonly kafka: KafkaAccess
   /** Absent only in tests. */
   readonly registry?: Pick<RegistryService, 'resolve' | 'decode'>
+  readonly links: Pick<LinkedTopics, 'names' | 'status'>
   readonly watch: ClusterWatch
   readonly feed: Feed
   readonly reports: ChaosReports
@@ -81,6 +83,9 @@ export function hereBeforeServing(
       return refuse()
     },
     get registry() {
+      return refuse()
+    },
+    get links() {
       return refuse()
     },
     get watch() {

@@ -5,6 +5,7 @@ import { clusterOperations } from './operations/cluster.ts'
 import { descriptionOperations } from './operations/description.ts'
 import { configOperations } from './operations/configs.ts'
 import { groupOperations } from './operations/groups.ts'
+import { linkOperations } from './operations/links.ts'
 import { recordOperations } from './operations/records.ts'
 import { scalingOperations } from './operations/scaling.ts'
 import { securityOperations } from './operations/security.ts'
@@ -19,6 +20,7 @@ export const operations = {
   ...scalingOperations,
   ...tierOperations,
   ...topicOperations,
+  ...linkOperations,
   ...recordOperations,
   ...groupOperations,
   ...transactionOperations,

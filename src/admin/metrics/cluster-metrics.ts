@@ -3,12 +3,13 @@
 import type { NodeId } from '../../base/brand.ts'
 import type { Metrics, Pause } from '../../base/metrics/registry.ts'
 import type { MetadataView } from '../../controller/metadata-view.ts'
-import type { Timers } from '../../env/env.ts'
+import type { Clock, Timers } from '../../env/env.ts'
 import type { GroupCoordinator } from '../../groups/group-coordinator.ts'
 import { declareGroupMetrics } from '../../groups/group-metrics.ts'
 import type { ClusterNode } from '../../cluster/cluster-node.ts'
 import type { RaftLogHost } from '../../replicated/raft-log-host.ts'
 import type { Share } from '../../share/share.ts'
+import { declareLinkedTopicMetrics, LinkedTopics } from '../linked-topics.ts'
 import { EndOffsets } from './end-offsets.ts'
 import {
   type ReaderPosition,
@@ -18,6 +19,7 @@ import {
 
 export interface ClusterParts {
   readonly nodeId: NodeId
+  readonly clock: Clock
   readonly timers: Timers
   readonly cluster: Pick<ClusterNode, 'peers' | 'calls' | 'encryptsWith'>
   readonly host: RaftLogHost
@@ -60,6 +62,11 @@ export function declareClusterMetrics(metrics: Metrics, parts: ClusterParts): vo
         if (encrypted !== undefined) yield { labels: [String(peer)], value: encrypted ? 1 : 0 }
       }
     },
+  )
+  declareLinkedTopicMetrics(
+    metrics,
+    new LinkedTopics(controller, parts.clock),
+    () => controller.controllerId === nodeId,
   )
   const ends = new EndOffsets({
     ...parts,

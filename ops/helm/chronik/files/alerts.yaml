@@ -220,6 +220,36 @@ groups:
             If the cluster were lost now, the records that it acknowledged during that time would be lost too.
           runbook: docs/alerts.md#chronikbackupbehind
 
+      - alert: ChronikLinkDown
+        expr: count by (job) (chronik_link_up == 0)
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }}: {{ $value }} linked topics are not being copied"
+          description: >-
+            The link process is down, or partitions have stopped.
+          runbook: docs/alerts.md#chroniklinkdown
+
+      - alert: ChronikLinkBehind
+        expr: max by (job) (chronik_link_lag_seconds and chronik_link_up == 1) > 60
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }}: the link lags by {{ $value | humanizeDuration }}"
+          description: >-
+            A failover would lose the records that the source acknowledged during that time.
+          runbook: docs/alerts.md#chroniklinkbehind
+
+      - alert: ChronikLinkIncomplete
+        expr: chronik_link_skipped_topics > 0 or chronik_link_metadata_failing > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: the link leaves out topics or metadata"
+          description: >-
+            They would be missing or out of date after a failover.
+          runbook: docs/alerts.md#chroniklinkincomplete
+
       - alert: ChronikBucketNotCleaned
         expr: increase(chronik_remote_delete_errors_total[1h]) > 0
         for: 3h

@@ -1,0 +1,137 @@
+// The topics that a cluster link copies into this cluster, with their lag.
+
+import type { LinkPage } from '../api/types.ts'
+import { changeQuery, href } from '../live/route.ts'
+import { useAnswer } from '../live/use-answer.ts'
+import { Name } from '../parts/name.tsx'
+import { Page } from '../parts/page.tsx'
+import { TypedSearch } from '../parts/search-form.tsx'
+import { type Column, SortedTable } from '../parts/sorting.tsx'
+import { Caveat, Empty, Loaded } from '../parts/state.tsx'
+import { count, duration, many, UNKNOWN } from '../words/format.ts'
+import type { ViewProps } from './views.ts'
+
+type Row = LinkPage['topics'][number]
+
+const AGAIN_MS = 2000
+const ROWS_MAX = 1000
+const PROBLEMS_MAX = 10
+
+const MOODS: Readonly<Record<Row['state'], string>> = {
+  copying: 'warn',
+  following: 'good',
+  inactive: 'bad',
+  stopped: 'bad',
+  promoting: 'warn',
+  promoted: '',
+}
+
+const lagText = (seconds: number): string =>
+  seconds < 10 ? `${seconds.toFixed(1)} s` : duration(seconds * 1000)
+
+const COLUMNS: readonly Column<Row>[] = [
+  {
+    title: 'Topic',
+    value: (t) => t.topic,
+    show: (t) => (
+      <a href={href(['topics', t.topic])}>
+        <Name text={t.topic} />
+      </a>
+    ),
+  },
+  {
+    title: 'State',
+    value: (t) => t.state,
+    show: (t) => <span class={`mark ${MOODS[t.state]}`}>{t.state}</span>,
+  },
+  { title: 'Partitions', value: (t) => t.partitions, number: true, minor: true },
+  {
+    title: 'Lag in records',
+    value: (t) => t.lagRecords,
+    show: (t) => count(t.lagRecords),
+    number: true,
+  },
+  {
+    title: 'Lag in time',
+    value: (t) => t.lagSeconds,
+    show: (t) => (t.lagSeconds === null ? UNKNOWN : lagText(t.lagSeconds)),
+    number: true,
+  },
+  {
+    title: 'Source cluster',
+    value: (t) => t.sourceClusterId,
+    show: (t) => <Name text={t.sourceClusterId} />,
+    minor: true,
+  },
+]
+
+export function Links({ query }: ViewProps) {
+  const search = query['search'] ?? ''
+  const page = useAnswer(
+    `links ${search}`,
+    (api, signal) => api.get('/links', { search, limit: ROWS_MAX }, signal),
+    AGAIN_MS,
+  )
+  return (
+    <Page title="Cluster links">
+      <div class="tools">
+        <TypedSearch
+          label="Find a linked topic"
+          value={search}
+          done={(text) => changeQuery(['links'], { search: text })}
+        />
+      </div>
+      <Loaded answer={page}>
+        {(data) =>
+          data.topics.length > 0 ? (
+            <Found page={data} />
+          ) : (
+            <Empty title={search === '' ? 'There are no linked topics' : 'No linked topic matches'}>
+              To copy a Kafka or Chronik cluster with all offsets, begin with{' '}
+              <code>chronik link check --from HOST:PORT</code>.
+            </Empty>
+          )
+        }
+      </Loaded>
+    </Page>
+  )
+}
+
+function Found({ page: { topics, next, total } }: { readonly page: LinkPage }) {
+  const inactive = topics.filter(({ state }) => state === 'inactive').length
+  const problems = topics
+    .filter(({ state }) => state !== 'promoted')
+    .flatMap(({ topic, problems: own }) =>
+      own.map(({ partition, message }) => `${topic}-${partition}: ${message}`),
+    )
+  return (
+    <>
+      {inactive > 0 && (
+        <Caveat>
+          No link process is running for {many(inactive, 'topic')}. Run{' '}
+          <code>chronik link start</code>.
+        </Caveat>
+      )}
+      {problems.slice(0, PROBLEMS_MAX).map((text) => (
+        <Caveat key={text}>{text}</Caveat>
+      ))}
+      {problems.length >= PROBLEMS_MAX && (
+        <Caveat>
+          <code>chronik link status</code> lists all problems.
+        </Caveat>
+      )}
+      {next !== null && (
+        <Caveat>
+          These are the first {count(topics.length)} of {count(total)} by name. Search to see
+          others.
+        </Caveat>
+      )}
+      <SortedTable
+        label="Linked topics"
+        columns={COLUMNS}
+        rows={topics}
+        keyOf={({ topic }) => topic}
+      />
+    </>
+  )
+}

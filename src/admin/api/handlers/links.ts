@@ -1,0 +1,23 @@
+// Linked topics, from this node's metadata.
+
+import { Turns } from '../../../env/turns.ts'
+import { AclOperation, AclResource } from '../../../security/rights.ts'
+import type { Handlers } from '../here.ts'
+import { LINK_PROBLEMS_MAX, type linkOperations } from '../operations/links.ts'
+import { pageOfNames } from '../pages.ts'
+
+export const linkHandlers: Handlers<typeof linkOperations> = {
+  links: async ({ query }, { links, timers }, may) => {
+    const turns = new Turns(timers)
+    const isVisible = (name: string): boolean => may(AclOperation.describe, AclResource.topic, name)
+    const { items, next, total } = await pageOfNames(turns, links.names(), { ...query, isVisible })
+    const topics = []
+    for (const name of items) {
+      const status = links.status(name)
+      if (status === undefined) continue
+      topics.push({ ...status, problems: status.problems.slice(0, LINK_PROBLEMS_MAX) })
+      await turns.take(status.partitions)
+    }
+    return { topics, next, total }
+  },
+}

@@ -1,0 +1,59 @@
+// Topics that a cluster link copies.
+
+import * as z from 'zod/mini'
+import { LINK_STATES } from '../../../base/link-status.ts'
+import { AclOperation } from '../../../security/rights.ts'
+import { about, index, named, next, page, whole } from '../fields.ts'
+import type { Operation } from '../operation.ts'
+
+export const LINK_PROBLEMS_MAX = 10
+
+const linkRow = named(
+  'LinkedTopic',
+  z.strictObject({
+    topic: z.string(),
+    sourceClusterId: z.string(),
+    state: about(
+      '`copying` until the first copy is complete; `inactive` without a link process; `stopped` if a partition has stopped.',
+      z.enum(LINK_STATES),
+    ),
+    partitions: whole(),
+    lagRecords: about(
+      "Offsets still to copy, as of the link's last report; null before the first report.",
+      z.nullable(whole()),
+    ),
+    lagSeconds: about(
+      'How far the copy is behind; null before the first copy is complete, and after promotion.',
+      z.nullable(z.number()),
+    ),
+    missedRecords: about('Offsets that the source deleted before they were copied.', whole()),
+    reportedAtMs: about('When the link last reported, in milliseconds since 1970.', whole()),
+    problems: about(
+      `The first ${LINK_PROBLEMS_MAX}, by partition.`,
+      z.array(z.strictObject({ partition: index(), message: z.string() })),
+    ),
+  }),
+)
+
+export const linkOperations = {
+  links: {
+    method: 'GET',
+    path: '/links',
+    quota: 'request',
+    needs: { each: { topic: [AclOperation.describe] } },
+    subject: 'Topics',
+    summary: 'Lists linked and promoted topics with their lag, sorted by name',
+    query: z.strictObject({
+      search: about(
+        'Only topics whose names contain this text; case-insensitive.',
+        z.optional(z.string().check(z.maxLength(249))),
+      ),
+      ...page(100, 1000),
+    }),
+    answer: z.strictObject({
+      topics: z.array(linkRow),
+      next: next(),
+      total: about('The number of topics on all pages.', whole()),
+    }),
+  },
+} as const satisfies Readonly<Record<string, Operation>>

@@ -1,0 +1,79 @@
+// The linked topics as this node's metadata has them, for the HTTP API and the metrics.
+
+import { type LinkStatus, linkStatusOf } from '../base/link-status.ts'
+import type { Metrics } from '../base/metrics/registry.ts'
+import type { MetadataView } from '../controller/metadata-view.ts'
+import type { Clock } from '../env/env.ts'
+
+export class LinkedTopics {
+  readonly #metadata: Pick<MetadataView, 'image'>
+  readonly #clock: Clock
+
+  constructor(metadata: Pick<MetadataView, 'image'>, clock: Clock) {
+    this.#metadata = metadata
+    this.#clock = clock
+  }
+
+  /** Promoted topics too. */
+  *names(): Iterable<string> {
+    const { links, topicsById } = this.#metadata.image
+    for (const topicId of links.keys()) {
+      const topic = topicsById.get(topicId)
+      if (topic !== undefined) yield topic.name
+    }
+  }
+
+  status(name: string): LinkStatus | undefined {
+    const { links, topics } = this.#metadata.image
+    const topic = topics.get(name)
+    const link = topic && links.get(topic.id)
+    return (
+      link &&
+      linkStatusOf({ ...link, name, partitionCount: topic.partitions.length }, this.#clock.nowMs())
+    )
+  }
+}
+
+/** Only the controller reports them, so that each topic has one series. */
+export function declareLinkedTopicMetrics(
+  metrics: Metrics,
+  topics: LinkedTopics,
+  isController: () => boolean,
+): void {
+  const gauge = (
+    name: string,
+    help: string,
+    valueOf: (status: LinkStatus) => number | null,
+  ): void =>
+    metrics.readEach(
+      'gauge',
+      { name, help: `${help}; reported by the controller`, labels: ['topic'] },
+      function* () {
+        for (const topic of isController() ? topics.names() : []) {
+          const status = topics.status(topic)
+          const value = status === undefined || status.state === 'promoted' ? null : valueOf(status)
+          yield value === null ? undefined : { labels: [topic], value }
+        }
+      },
+    )
+  gauge(
+    'chronik_link_up',
+    'Whether a link process copies every partition of the linked topic: 1 or 0',
+    ({ state }) => Number(state === 'copying' || state === 'following'),
+  )
+  gauge(
+    'chronik_link_lag_records',
+    "Offsets of a linked topic's source that are not copied yet",
+    ({ lagRecords }) => lagRecords,
+  )
+  gauge(
+    'chronik_link_lag_seconds',
+    'How far a linked topic is behind its source, once its first copy is complete',
+    ({ lagSeconds }) => lagSeconds,
+  )
+  gauge(
+    'chronik_link_missed_records',
+    "Offsets that a linked topic's source deleted before they were copied",
+    ({ missedRecords }) => missedRecords,
+  )
+}
