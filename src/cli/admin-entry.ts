@@ -13,7 +13,7 @@ import {
 } from './access-variables.ts'
 import type { AdminAccess, AdminWorld } from './admin-client.ts'
 import { commandConfigOf } from './cluster-access.ts'
-import { TRUSTSTORE_HINT } from './cluster-errors.ts'
+import { truststoreHint } from './cluster-errors.ts'
 import { type CommandConfig, HTTP_PROPERTY } from './command-config.ts'
 import { absolutePath } from './paths.ts'
 import { HTTP_TOKEN, readSecret } from './secret.ts'
@@ -115,9 +115,9 @@ export const LOGIN_HINT =
   `sasl.password with --command-config ($${COMMAND_CONFIG_ENVIRONMENT})`
 
 /** What it may be where a connection came to nothing. */
-export function encryptionHint(message: string): string {
+export function encryptionHint(message: string, truststore = truststoreHint()): string {
   if (/wrong version|packet length|EPROTO/i.test(message)) {
     return ' (does that port use TLS? If not, use http://host:port)'
   }
-  return /certificate|self.signed|issuer/i.test(message) ? TRUSTSTORE_HINT : ''
+  return /certificate|self.signed|issuer/i.test(message) ? truststore : ''
 }

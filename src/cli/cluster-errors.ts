@@ -8,6 +8,11 @@ import { visibleText } from '../base/visible-text.ts'
 import { ClientError, KafkaError, RequestError } from '../client/client-error.ts'
 import { ProduceError } from '../client/produce-batch.ts'
 
+const FLAGS = {
+  config: '--command-config',
+  noListener: `start a node with "chronik start", or give a node's address with --bootstrap host:port`,
+}
+
 export interface Attempt {
   /** The bootstrap addresses. */
   readonly where: string
@@ -17,6 +22,8 @@ export interface Attempt {
   readonly usesSasl: boolean
   /** Another command for the same cluster. */
   readonly suggest: (words: string) => string
+  /** For a second cluster, which other options select. */
+  readonly flags?: typeof FLAGS
 }
 
 /** Returns other errors unchanged. */
@@ -31,14 +38,14 @@ export function explained(error: unknown, attempt: Attempt): unknown {
   return error
 }
 
-export const TRUSTSTORE_HINT =
-  ' (set ssl.truststore.location in the --command-config file to the CA certificates to trust)'
+export const truststoreHint = (flag = FLAGS.config): string =>
+  ` (set ssl.truststore.location in the ${flag} file to the CA certificates to trust)`
 
 function requestText({ fault, message }: RequestError, attempt: Attempt): string {
-  const { where, isConnected, usesTls, usesSasl } = attempt
+  const { where, isConnected, usesTls, usesSasl, flags = FLAGS } = attempt
   if (fault === 'lost' && !isConnected && !usesSasl) {
     return (
-      `${message} (if the listener requires SASL, use --command-config FILE with security.protocol=SASL_SSL or SASL_PLAINTEXT, ` +
+      `${message} (if the listener requires SASL, use ${flags.config} FILE with security.protocol=SASL_SSL or SASL_PLAINTEXT, ` +
       'sasl.username and sasl.password)'
     )
   }
@@ -46,13 +53,14 @@ function requestText({ fault, message }: RequestError, attempt: Attempt): string
   if (/ECONNREFUSED/.test(message)) {
     return isConnected
       ? `connected through ${where}, but a node that this command needs is down or advertises a wrong address: ${message}`
-      : `nothing listens at ${where}; start a node with "chronik start", or give a node's address with --bootstrap host:port`
+      : `nothing listens at ${where}; ${flags.noListener}`
   }
   if (!usesTls) {
     if (isConnected || !/closed|ECONNRESET/.test(message)) return message
-    return `${message} (if the listener uses TLS, use --command-config FILE with security.protocol=SSL)`
+    return `${message} (if the listener uses TLS, use ${flags.config} FILE with security.protocol=SSL)`
   }
-  if (/certificate|self.signed|issuer/i.test(message)) return `${message}${TRUSTSTORE_HINT}`
+  if (/certificate|self.signed|issuer/i.test(message))
+    return `${message}${truststoreHint(flags.config)}`
   return /wrong version|disconnected before|packet length/i.test(message)
     ? `${message} (does that listener use TLS?)`
     : message

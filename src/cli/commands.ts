@@ -71,6 +71,11 @@ export const commands: readonly CommandEntry[] = [
     load: () => import('./commands/restore.ts'),
   },
   {
+    name: 'link',
+    summary: 'copy a Kafka or Chronik cluster with all offsets',
+    load: () => import('./commands/link.ts'),
+  },
+  {
     name: 'secure',
     summary: 'create TLS certificates for nodes and clients',
     load: () => import('./commands/secure.ts'),

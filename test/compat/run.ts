@@ -27,6 +27,7 @@ import { groupsSuite } from './suites/groups.ts'
 import { kcatSuite } from './suites/kcat.ts'
 import { installsSuite } from './suites/installs.ts'
 import { librarySuites } from './suites/libraries.ts'
+import { linkMetadataSuite } from './suites/link-metadata.ts'
 import { loginsSuite } from './suites/logins.ts'
 import { manualSuite } from './suites/manual.ts'
 import { migrationSuite } from './suites/migration.ts'
@@ -69,6 +70,7 @@ const suites: readonly Suite[] = [
   delegationTokensSuite,
   quotasSuite,
   loginsSuite,
+  linkMetadataSuite,
   mirrorSuite,
   migrationSuite,
   ecosystemSuite,

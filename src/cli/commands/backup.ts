@@ -6,9 +6,8 @@ import type { BackupRun } from '../../backup/backup-run.ts'
 import { WrittenByOther } from '../../backup/chain-writer.ts'
 import type { MetadataSource } from '../../backup/cluster-state.ts'
 import { Failure, usage } from '../../base/failure.ts'
-import { parseAddress, positive, wholeNumber } from '../../base/given-values.ts'
+import { positive, wholeNumber } from '../../base/given-values.ts'
 import { Metrics } from '../../base/metrics/registry.ts'
-import type { NetListener } from '../../env/network.ts'
 import { type AdminAccess, AdminClient, withHttp } from '../admin-client.ts'
 import { secondsText } from '../backup-copy.ts'
 import {
@@ -20,6 +19,7 @@ import {
 } from '../backup-options.ts'
 import { withOpenStore, withStore } from '../backup-store.ts'
 import { type AccessOptions, withAccess, withCluster } from '../cluster-access.ts'
+import { serveMetrics } from '../metrics-listener.ts'
 import { deleteCopy } from './backup-delete.ts'
 import { list } from './backup-list.ts'
 import { verify } from './backup-verify.ts'
@@ -88,7 +88,7 @@ async function run(world: BackupWorld, given: Given): Promise<void> {
         const module = await import('../../backup/backup-run.ts')
         const options = { env: world.storeEnv, cluster, store, metadata, sealer, metrics, ...plan }
         const backup = new module.BackupRun(options)
-        const listener = await listen(world, given, metrics)
+        const listener = await serveMetrics(world, given, metrics)
         const off = world.onStop(() => backup.end())
         const quiet = sayNowAndThen(world, backup)
         try {
@@ -116,28 +116,6 @@ function metadataOf(client: AdminClient): MetadataSource {
       return { clusterId, offset, open: bytesOf(metadata), secret }
     },
   }
-}
-
-async function listen(
-  world: BackupWorld,
-  given: Pick<Given, 'metrics'>,
-  metrics: Metrics,
-): Promise<NetListener | undefined> {
-  if (given.metrics === undefined) return undefined
-  const address = parseAddress(given.metrics, '--metrics')
-  const { NodeHttp } = await import('../../env/node/node-http.ts')
-  const { METRICS_PATH, metricsPage } = await import('../../admin/metrics-page.ts')
-  const page = metricsPage(metrics, world.storeEnv)
-  const listener = await new NodeHttp().listen(address, (request) =>
-    request.path === METRICS_PATH
-      ? page(request)
-      : {
-          status: 404,
-          contentType: 'text/plain; charset=utf-8',
-          body: `only ${METRICS_PATH} is served here\n`,
-        },
-  )
-  return listener
 }
 
 /** Until the function that it returns is called. */

@@ -45,7 +45,9 @@ const THROTTLE_CONFIG = 'chronik.reassignment.max.bytes.per.second'
 const THROTTLE_MIN = 1_000
 
 /** Bytes per second; null for `off`. */
-export function parseThrottle(text: string): number | null {
+export const parseThrottle = (text: string): number | null => parseRate(text, '--throttle')
+
+export function parseRate(text: string, flag: string): number | null {
   if (text === 'off') return null
   const [, amount, prefix, binary] =
     /^(\d+(?:\.\d+)?) ?(?:([kKMG])(i)?)?B?(?:\/s)?$/.exec(text) ?? []
@@ -53,7 +55,7 @@ export function parseThrottle(text: string): number | null {
   const rate = Math.round(Number(amount) * (binary === undefined ? 1000 : 1024) ** exponent)
   if (Number.isSafeInteger(rate) && rate >= THROTTLE_MIN) return rate
   throw usage(
-    `--throttle: ${text} is not a rate of at least 1kB; give bytes per second, such as 50MB, or off`,
+    `${flag}: ${text} is not a rate of at least 1kB; give bytes per second, such as 50MB, or off`,
   )
 }
 

@@ -1,5 +1,6 @@
 // Copies another registry's schemas with their ids and version numbers, and its configs. It deletes nothing and can be repeated.
 
+import { isDeepStrictEqual } from 'node:util'
 import { Failure } from '../../base/failure.ts'
 import { plural } from '../amounts.ts'
 import {
@@ -21,6 +22,9 @@ export interface ImportOptions {
   readonly dryRun: boolean
   readonly keepImportMode: boolean
   readonly onProgress: (done: number, total: number) => void
+  readonly conflictAdvice?: string
+  /** Runs when no conflict was found, before anything changes. */
+  readonly beforeChange?: () => Promise<void>
 }
 
 export interface ImportResult {
@@ -43,9 +47,9 @@ export async function importRegistry(
   options: ImportOptions,
 ): Promise<ImportResult> {
   const { contextPrefix } = options
-  const present = (await readContents(target)).versions
+  const { versions: present, configs: presentConfigs } = await readContents(target)
   const { versions, configs } = intoContext(await readContents(source), contextPrefix)
-  await requireNoConflict(target, { versions, present })
+  await requireNoConflict(target, { versions, present }, options.conflictAdvice)
   const known = new Set(present.map(versionKey))
   const missing = referencesFirst(versions).filter((one) => !known.has(versionKey(one)))
   const result = {
@@ -55,17 +59,21 @@ export async function importRegistry(
     configs: configs.size,
   }
   if (options.dryRun) return result
+  await options.beforeChange?.()
 
   // In IMPORT mode no client can take an id that is yet to be imported.
   const modePath = contextPrefix === '' ? '/mode' : `/mode/${subjectSegment(contextPrefix)}`
   const { mode } = await target.get<{ mode: string }>(`${modePath}?defaultToGlobal=true`)
-  await target.send('PUT', `${modePath}?force=true`, { mode: 'IMPORT' })
+  if (mode !== 'IMPORT' || contextPrefix !== '')
+    await target.send('PUT', `${modePath}?force=true`, { mode: 'IMPORT' })
   for (const [i, one] of missing.entries()) {
     const path = `/subjects/${subjectSegment(one.subject)}/versions`
     await importStep(nameOf(one), target.send('POST', path, one))
     options.onProgress(i + 1, missing.length)
   }
   for (const [scope, config] of configs) {
+    const here = presentConfigs.get(scope)
+    if (isDeepStrictEqual(here, { ...here, ...config })) continue
     const what = scope === '' ? 'the global config' : `the config of ${scope}`
     await importStep(what, target.send('PUT', configPath(scope), config))
   }
@@ -106,6 +114,7 @@ function intoContext(contents: RegistryContents, prefix: string): RegistryConten
 async function requireNoConflict(
   target: RegistryClient,
   { versions, present }: Record<'versions' | 'present', readonly VersionJson[]>,
+  advice = 'Import into a context of its own with --context NAME.',
 ): Promise<void> {
   const byVersion = new Map(present.map((one) => [versionKey(one), one]))
   const byId = new Map(present.map((one) => [idKey(one), one]))
@@ -121,7 +130,7 @@ async function requireNoConflict(
     [
       `nothing was imported: ${plural(conflicts.length, 'version')} of the source would change what an id or a version means here`,
       ...conflicts.slice(0, CONFLICTS_SHOWN_MAX),
-      'Import into a context of its own with --context NAME.',
+      advice,
     ].join('\n'),
   )
 }

@@ -5,6 +5,7 @@ import type { Address } from '../../base/given-values.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { NetError } from '../../env/network.ts'
 import type { HttpAnswer, HttpCall } from '../../env/node/http-client.ts'
+import type { ConnectTls } from '../../env/tls.ts'
 import type { SchemaType } from '../../schemas/schema.ts'
 import type { AdminAccess, AdminWorld } from '../admin-client.ts'
 import { encryptionHint, type HttpTarget, httpTarget, LOGIN_HINT } from '../admin-entry.ts'
@@ -58,7 +59,7 @@ export interface ForeignRegistry {
 interface Endpoint extends HttpTarget {
   readonly basePath: string
   /** What to do about a missing registry, and about missing credentials. */
-  readonly hints: { readonly address: string; readonly login: string }
+  readonly hints: { readonly address: string; readonly login: string; readonly truststore?: string }
 }
 
 const FOREIGN_TIMEOUT_MS = 60_000
@@ -104,18 +105,46 @@ export class RegistryClient {
     }
     const usesTls = url.protocol === 'https:'
     if (given.fromCa !== undefined && !usesTls) throw usage('--from-ca needs an https:// URL')
-    const headers: Record<string, string> = {}
+    let userInfo: string | undefined
     if (given.fromPasswordFile !== undefined) {
       const absolute = (path: string): string => absolutePath(path, world)
       const password = await readSecret(given.fromPasswordFile, USER_PASSWORD, {
         ...world,
         absolute,
       })
-      headers['authorization'] =
-        `Basic ${Buffer.from(`${given.fromUser}:${password}`).toString('base64')}`
+      userInfo = `${given.fromUser}:${password}`
     }
     const tls =
       given.fromCa === undefined ? {} : { authorities: await world.readFile(given.fromCa) }
+    return RegistryClient.at(world, url, {
+      userInfo,
+      tls,
+      hints: {
+        address: "check --from; the URL of a Chronik node's HTTP port ends in /schema-registry",
+        login: 'the source requires authentication; give --from-user and --from-password-file',
+        truststore: ' (give the CA certificates with --from-ca)',
+      },
+    })
+  }
+
+  /** A foreign registry. `userInfo` is `user:password`; `tls` applies to an https URL. */
+  static at(
+    world: AdminWorld,
+    url: URL,
+    {
+      userInfo,
+      tls,
+      hints,
+    }: Pick<Endpoint, 'hints'> & {
+      readonly userInfo: string | undefined
+      readonly tls: ConnectTls
+    },
+  ): RegistryClient {
+    const usesTls = url.protocol === 'https:'
+    const headers =
+      userInfo === undefined
+        ? {}
+        : { authorization: `Basic ${Buffer.from(userInfo).toString('base64')}` }
     const host = url.hostname.replace(/^\[(.*)\]$/, '$1')
     const allow = (): void => undefined
     return new RegistryClient(world, {
@@ -123,10 +152,7 @@ export class RegistryClient {
       entry: { ...(usesTls ? { tls } : {}), headers, check: allow, checkSecrets: allow },
       timeoutMs: FOREIGN_TIMEOUT_MS,
       basePath: url.pathname.replace(/\/+$/, ''),
-      hints: {
-        address: "check --from; the URL of a Chronik node's HTTP port ends in /schema-registry",
-        login: 'the source requires authentication; give --from-user and --from-password-file',
-      },
+      hints,
     })
   }
 
@@ -168,7 +194,7 @@ export class RegistryClient {
       } catch (error) {
         const isUnavailable = error instanceof RegistryRefusal && error.status >= 500
         if (!isUnavailable && !(error instanceof NetError)) throw error
-        const hint = tls === undefined ? '' : encryptionHint(error.message)
+        const hint = tls === undefined ? '' : encryptionHint(error.message, hints.truststore)
         problems.push(`${hostPort(address)}: ${error.message}${hint}`)
         const wasNotSent = error instanceof NetError && error.code === 'ECONNREFUSED'
         if (method === 'DELETE' && !wasNotSent) {

@@ -14,6 +14,7 @@ import { command as backup } from '../commands/backup.ts'
 import { command as bench } from '../commands/bench.ts'
 import { command as consume } from '../commands/consume.ts'
 import { command as group } from '../commands/group.ts'
+import { command as link } from '../commands/link.ts'
 import { command as produce } from '../commands/produce.ts'
 import { command as quota } from '../commands/quota.ts'
 import { command as restore } from '../commands/restore.ts'
@@ -46,6 +47,8 @@ export interface Setting {
   readonly writesMax?: number
   /** Ctrl-C once so much was printed. */
   readonly stopAfterWrites?: number
+  /** Ctrl-C once this holds for something printed. */
+  readonly stopWhen?: (text: string) => boolean
 }
 
 export type RunCommand = (args: string | readonly string[], setting?: Setting) => Promise<Run>
@@ -70,6 +73,7 @@ async function run(
       written.push(typeof text === 'string' ? text : new TextDecoder().decode(text))
       if (written.length === setting.writesMax) output.isClosed = true
       if (written.length === setting.stopAfterWrites) stop?.()
+      if (setting.stopWhen?.(written.at(-1)!) === true) stop?.()
       return Promise.resolve()
     },
   }
@@ -112,6 +116,7 @@ async function run(
     bench,
     consume,
     group,
+    link,
     produce,
     quota,
     restore,

@@ -9,6 +9,7 @@ import { ConsolePage } from '../console-page.ts'
 import type { Context, Suite, Test } from '../suite.ts'
 import { exactTests } from './console-exact.ts'
 import { failureTests } from './console-failures.ts'
+import { linkTests } from './console-links.ts'
 import { securityTests } from './console-security.ts'
 import { timingTests } from './console-timing.ts'
 import { transactionTests } from './console-transactions.ts'
@@ -41,6 +42,7 @@ export const consoleSuite: Suite = {
       useTests,
       exactTests,
       transactionTests,
+      linkTests,
       securityTests,
       timingTests,
       failureTests,

@@ -1,0 +1,116 @@
+// The link commands between two nodes in this process. The record path has its tests in src/link.
+
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import { hostPort } from '../../base/hosts.ts'
+import { Chronik } from '../../server/chronik.ts'
+import { commandsFor, type Setting } from '../testing/run-command.ts'
+
+const AUTHORIZER = {
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'super.users': 'User:ANONYMOUS',
+}
+
+async function side(t: TestContext, config: Readonly<Record<string, string>>) {
+  const node = await Chronik.start({ config, http: { host: '127.0.0.1', port: 0 } })
+  t.after(() => node.stop())
+  const http = hostPort(node.http!)
+  const environment = { CHRONIK_BOOTSTRAP: node.bootstrap, CHRONIK_CLUSTER_HTTP: http }
+  /** What the command prints and says. */
+  const run = async (line: string, { exit = 0, ...setting }: Setting & { exit?: number } = {}) => {
+    const { code, out, said } = await commandsFor(node.bootstrap)(line, { ...setting, environment })
+    assert.equal(code, exit, `${line}: ${out}${said}`)
+    return line.includes('--json') ? out : out + said
+  }
+  return { node, http, run }
+}
+
+test('check, start, verify, promote and failover, with ACLs and schemas', async (t) => {
+  const [source, { node, http, run }] = [await side(t, AUTHORIZER), await side(t, AUTHORIZER)]
+  const from = `--from ${source.node.bootstrap}`
+  const all = `${from} --from-registry http://${source.http}/schema-registry`
+  for (const topic of ['orders', 'logs']) {
+    await source.run(`topic create ${topic} --partitions 1`)
+    await source.run(`produce ${topic}`, { input: ['a\nb\n'] })
+  }
+  await source.run('acl add --user alice --allow read --topic orders')
+  await source.run('schema register one - --type avro', { input: ['"int"'] })
+  assert.match(
+    await run(`link check ${all}`),
+    /2 topics .* 4 records .* 1 ACL, 0 quotas, 1 schema version[^]*alice/,
+  )
+  assert.match(
+    await run(`link start ${all} --http ${source.http}`, { exit: 2 }),
+    /different clusters/,
+  )
+  assert.match(await run(`link verify ${from}`, { exit: 1 }), /logs, orders: it is not linked/)
+
+  await run(`link start ${all} --json`, {
+    stopWhen: (line) => /"topics":2.*"following"/.test(line),
+  })
+  assert.match(await run('link status'), /orders +inactive +1 +0 /)
+  assert.match(
+    await (await fetch(`http://${http}/api/v1/links?search=ord`)).text(),
+    /"orders".*"inactive".*"total":1/,
+  )
+  const post = {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: '{"value":"a"}',
+  }
+  assert.match(
+    await (await fetch(`http://${http}/api/v1/topics/__chronik_link/records`, post)).text(),
+    /only a cluster link/,
+  )
+  assert.ok(node.metrics.sum('chronik_link_lag_seconds', { topic: 'orders' }) > 0)
+  for (const topic of ['orders', 'logs']) await source.run(`produce ${topic}`, { input: ['c\n'] })
+  assert.match(await run(`link verify ${from}`), /orders +2 +1 +equal so far/)
+
+  await source.run('schema register two - --type avro', { input: ['"long"'] })
+  await source.run('acl add --user * --deny write --topic *')
+  assert.match(await run(`link promote ${from} --yes`, { exit: 2 }), /give --from-registry/)
+  const promote = `link promote ${all} --topic ord* --quiet-seconds 0.01`
+  await run(promote, { answer: false, exit: 1 })
+  assert.match(
+    await run(`${promote} --yes`),
+    /Promoted 1 topic: orders[^]*deny write topic \*" is not copied/,
+  )
+  assert.match(await run(promote), /Already promoted: orders/)
+  await run('produce orders', { input: ['new\n'] })
+  await run('schema register three - --type avro', { input: ['"string"'], exit: 1 })
+
+  assert.match(
+    await run('link failover --yes'),
+    /May be missing here:\n {2}logs: records that the source acknowledged after/,
+  )
+  assert.equal(
+    JSON.parse(await run('schema register three - --type avro --json', { input: ['"string"'] })).id,
+    3,
+  )
+  assert.match(
+    await run(`link verify ${from}`, { exit: 1 }),
+    /orders +3 +0 +equal\n[^]*logs-0: the copy ends at offset 2, and the source at 3/,
+  )
+})
+
+test('what cannot be linked is refused with the reason', async (t) => {
+  const [source, { node, run }] = [await side(t, AUTHORIZER), await side(t, {})]
+  const from = `--from ${source.node.bootstrap}`
+  await source.run('acl add --user alice --allow read --group g')
+  for (const command of [source.run, run]) await command('topic create taken --partitions 1')
+  assert.match(
+    await run(`link check ${from}`, { exit: 1 }),
+    /taken: this cluster has another topic[^]*no authorizer/,
+  )
+  assert.match(await run(`link start ${from}`, { exit: 1 }), /--skip acls.*no authorizer/)
+  await run(`link check ${from} --skip acls --exclude tak*`)
+  for (const [line, message] of Object.entries({
+    start: /name the source cluster/,
+    [`start --from ${node.bootstrap}`]: /the same cluster/,
+    [`start ${from} --rate 50`]: /--rate: 50 is not a rate/,
+    [`check ${from} --topic .*`]: /regular expressions are not supported/,
+    [`check ${from} --skip users`]: /not one of groups, acls/,
+  })) {
+    assert.match(await run(`link ${line}`, { exit: 2 }), message)
+  }
+})

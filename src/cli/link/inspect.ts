@@ -1,0 +1,157 @@
+// The link commands that change nothing: check, status and verify.
+
+import { Failure } from '../../base/failure.ts'
+import { type LinkState, linkStatusOf } from '../../base/link-status.ts'
+import { LinkCheck, userWarnings } from '../../link/inspect/check.ts'
+import { verifyLink } from '../../link/inspect/verify.ts'
+import { describeLinks } from '../../link/link-state.ts'
+import { bytesText, plural } from '../amounts.ts'
+import { textTable } from '../text-table.ts'
+import { metadataParts, syncPart } from './metadata.ts'
+import {
+  copies,
+  type LinkGiven,
+  type LinkWorld,
+  type LinkPart,
+  topicFilter,
+  withBothClusters,
+  withDestination,
+} from './options.ts'
+import { lagText, print, problemsOf, remarksText, sumOf, topicsText } from './report.ts'
+
+const NOUNS: readonly (readonly [LinkPart, string])[] = [
+  ['groups', 'group'],
+  ['acls', 'ACL'],
+  ['quotas', 'quota'],
+  ['schemas', 'schema version'],
+]
+
+export function checkAction(world: LinkWorld, given: LinkGiven): Promise<void> {
+  return withBothClusters(world, given, async (scope) => {
+    const checker = new LinkCheck(scope)
+    const topics = await checker.topics()
+    const groups = copies(given, 'groups') ? await checker.groups() : null
+    const counts: Record<LinkPart, number | null> = {
+      groups,
+      acls: null,
+      quotas: null,
+      schemas: null,
+    }
+    for (const part of metadataParts(given)) {
+      try {
+        const { count, notes } = await syncPart(world, given, scope, { part, dryRun: true })
+        counts[part] = count
+        for (const note of notes) checker.warn(note)
+      } catch (error) {
+        if (!(error instanceof Failure) || error.exitCode === 2) throw error
+        checker.problem(error.message)
+      }
+    }
+    for (const warning of await userWarnings(scope)) checker.warn(warning)
+    if (
+      given.fromRegistry === undefined &&
+      copies(given, 'schemas') &&
+      topics.some(({ topic }) => topic === '_schemas')
+    ) {
+      checker.warn(
+        "the source seems to have a schema registry; --from-registry URL copies its schemas into this cluster's registry",
+      )
+    }
+    const { findings } = checker
+    const { problem: problems = [], warning: warnings = [] } = Object.groupBy(
+      findings,
+      ({ severity }) => severity,
+    )
+    const size = topics.some(({ bytes }) => bytes === null)
+      ? ''
+      : ` (${bytesText(sumOf(topics, ({ bytes }) => bytes))} per replica)`
+    const amounts = [
+      topicsText(topics),
+      `up to ${plural(
+        sumOf(topics, ({ records }) => records),
+        'record',
+      )}${size}`,
+      ...NOUNS.flatMap(([part, noun]) => (counts[part] === null ? [] : plural(counts[part], noun))),
+    ]
+    const { sourceClusterId } = scope
+    await print(
+      world,
+      given,
+      { ok: problems.length === 0, sourceClusterId, topics, ...counts, findings },
+      [
+        textTable(
+          ['topic', 'partitions', 'records', 'size'],
+          topics.map(({ topic, partitions, records, bytes }) => [
+            topic,
+            partitions,
+            records,
+            bytes === null ? '-' : bytesText(bytes),
+          ]),
+        ),
+        `To copy from cluster ${sourceClusterId}: ${amounts.join(', ')}.`,
+        remarksText('Warnings', warnings),
+        remarksText('Problems', problems) ||
+          'No problems. Run "chronik link start" with the same options.',
+      ],
+    )
+    if (problems.length > 0)
+      throw new Failure(`the check found ${plural(problems.length, 'problem')}`)
+  })
+}
+
+const ADVICE: Readonly<Partial<Record<LinkState, string>>> = {
+  inactive:
+    'No link process copies the inactive topics, and their lag in records is the last one known. Run "chronik link start".',
+  promoting: 'A promotion is running or was interrupted. If this state lasts, repeat that command.',
+}
+
+export function statusAction(world: LinkWorld, given: LinkGiven): Promise<void> {
+  const includesTopic = topicFilter(given)
+  return withDestination(world, given, async (destination) => {
+    const links = (await describeLinks(destination)).filter(({ name }) => includesTopic(name))
+    const topics = links.map((link) => linkStatusOf(link, world.env.clock.nowMs()))
+    const rows = topics.map(
+      ({ topic, state, partitions, lagRecords, lagSeconds, sourceClusterId }) => [
+        ...[topic, state, partitions, lagRecords ?? '-'],
+        ...[lagSeconds === null ? '-' : lagText(lagSeconds), sourceClusterId],
+      ],
+    )
+    await print(world, given, { topics }, [
+      rows.length === 0
+        ? 'No linked topics.'
+        : textTable(
+            ['topic', 'state', 'partitions', 'lag (records)', 'lag (time)', 'source'],
+            rows,
+          ),
+      remarksText('Problems', problemsOf(topics)),
+      ...new Set(topics.map(({ state }) => ADVICE[state] ?? '')),
+    ])
+  })
+}
+
+export function verifyAction(world: LinkWorld, given: LinkGiven): Promise<void> {
+  return withBothClusters(world, given, async (scope) => {
+    const topics = await verifyLink(scope, (done, total) =>
+      world.progress?.(`${done} of ${total} partitions`),
+    )
+    world.progress?.('')
+    if (topics.length === 0) throw new Failure('no topic matches, so nothing was compared')
+    const differences = topics.flatMap(({ topic, differences: all }) =>
+      all.map((one) => ({ topic, ...one })),
+    )
+    const notCompared = sumOf(topics, (topic) => topic.notCompared)
+    const rows = topics.map((one) => [
+      ...[one.topic, one.equalRecords, one.notCompared],
+      one.differences.length > 0 ? 'differs' : one.notCompared > 0 ? 'equal so far' : 'equal',
+    ])
+    await print(world, given, { ok: differences.length === 0, topics }, [
+      textTable(['topic', 'equal records', 'not compared', 'result'], rows),
+      remarksText('Differences', differences),
+      notCompared === 0
+        ? ''
+        : `Not compared: ${plural(notCompared, 'offset')} beyond the end of the copy or behind an open transaction.`,
+    ])
+    if (differences.length > 0)
+      throw new Failure(`found ${plural(differences.length, 'difference')}`)
+  })
+}

@@ -1,0 +1,179 @@
+// The options that the link commands share, and the connections to both clusters.
+
+import type { Command } from 'commander'
+import { Failure, usage } from '../../base/failure.ts'
+import { parseAddresses } from '../../base/given-values.ts'
+import { hostPort } from '../../base/hosts.ts'
+import { LINK_LEDGER_TOPIC } from '../../base/link-status.ts'
+import { RequestError } from '../../client/client-error.ts'
+import { Cluster } from '../../client/cluster.ts'
+import { LinkError } from '../../link/link-types.ts'
+import type { LinkScope } from '../../link/metadata/scope.ts'
+import { fetch } from '../../protocol/messages/fetch.ts'
+import { describeCluster } from '../../protocol/messages/describe-cluster.ts'
+import { type AdminAccess, withHttp } from '../admin-client.ts'
+import type { BackupWorld } from '../backup-options.ts'
+import {
+  type AccessOptions,
+  collect,
+  timeoutMsOf,
+  withAccess,
+  withCluster,
+} from '../cluster-access.ts'
+import { explained } from '../cluster-errors.ts'
+import { type CommandConfig, readCommandConfig } from '../command-config.ts'
+
+export type LinkWorld = BackupWorld
+
+export interface LinkGiven extends AccessOptions, AdminAccess {
+  readonly from?: string
+  readonly fromConfig?: string
+  readonly fromRegistry?: string
+  readonly topic?: readonly string[]
+  readonly exclude?: readonly string[]
+  readonly skip?: readonly LinkPart[]
+  readonly json?: boolean
+}
+
+const PARTS = ['groups', 'acls', 'quotas', 'schemas'] as const
+export type LinkPart = (typeof PARTS)[number]
+
+export const copies = ({ skip = [] }: LinkGiven, part: LinkPart): boolean => !skip.includes(part)
+
+export function withSource(command: Command): Command {
+  return command
+    .option(
+      '--from <host:port>',
+      'bootstrap servers of the source, comma-separated (default: bootstrap.servers of --from-config)',
+    )
+    .option('--from-config <file>', "client properties for the source's TLS and SASL")
+}
+
+export function withTopics(command: Command): Command {
+  return withAccess(command)
+    .option(
+      '--topic <pattern>',
+      'only these topics; * matches any text; repeatable (default: all)',
+      collect,
+    )
+    .option('--exclude <pattern>', 'leave out these topics; repeatable', collect)
+    .option('--json', 'print JSON')
+}
+
+export function withMetadata(command: Command): Command {
+  return withHttp(command)
+    .option(
+      '--from-registry <url>',
+      "the source's schema registry, whose schemas are copied with their ids",
+    )
+    .option('--skip <parts>', `do not copy these, comma-separated: ${PARTS.join(', ')}`, addParts)
+}
+
+function addParts(text: string, before: readonly LinkPart[] = []): LinkPart[] {
+  const parts = text.split(',').map((name) => {
+    const part = PARTS.find((one) => one === name.trim().toLowerCase())
+    if (part === undefined) throw usage(`--skip: "${name}" is not one of ${PARTS.join(', ')}`)
+    return part
+  })
+  return [...before, ...parts]
+}
+
+export function topicFilter({ topic = ['*'], exclude = [] }: LinkGiven): (name: string) => boolean {
+  const [included, excluded] = [patternOf(topic, '--topic'), patternOf(exclude, '--exclude')]
+  return (name) => name !== LINK_LEDGER_TOPIC && included.test(name) && !excluded.test(name)
+}
+
+function patternOf(texts: readonly string[], flag: string): RegExp {
+  const patterns = texts.flatMap((text) => text.split(',')).map((text) => text.trim())
+  const wrong = patterns.find((text) => !/^[\w.*-]+$/.test(text) || text.startsWith('.*'))
+  if (wrong !== undefined) {
+    throw usage(
+      `${flag}: "${wrong}" is not a topic name or a pattern such as 'orders*'; regular expressions are not supported`,
+    )
+  }
+  return new RegExp(`^(?:${patterns.join('|').replaceAll('.', '\\.').replaceAll(/\*+/g, '.*')})$`)
+}
+
+export const sourceConfigOf = async (
+  world: LinkWorld,
+  { fromConfig }: LinkGiven,
+): Promise<CommandConfig | undefined> =>
+  fromConfig === undefined ? undefined : readCommandConfig(fromConfig, world.readFile)
+
+export function withDestination<T>(
+  world: LinkWorld,
+  given: LinkGiven,
+  action: (destination: Cluster) => Promise<T>,
+): Promise<T> {
+  return withCluster(world, given, (destination) =>
+    action(destination).catch((error: unknown) => {
+      // A failed request may have gone to either cluster, so the usual hints could mislead.
+      const isFinal = error instanceof LinkError || error instanceof RequestError
+      throw isFinal ? new Failure(error.message, { cause: error }) : error
+    }),
+  )
+}
+
+/** The source never gets this cluster's credentials, and has no default address. */
+export async function withBothClusters<T>(
+  world: LinkWorld,
+  given: LinkGiven,
+  action: (scope: LinkScope) => Promise<T>,
+): Promise<T> {
+  const includesTopic = topicFilter(given)
+  const config = await sourceConfigOf(world, given)
+  const from = given.from ?? config?.bootstrap
+  if (from === undefined) throw usage('name the source cluster with --from host:port')
+  const bootstrap = parseAddresses(
+    from,
+    given.from === undefined ? `${given.fromConfig}: bootstrap.servers` : '--from',
+  )
+  const source = new Cluster(world.env, {
+    ...config?.connection,
+    bootstrap,
+    clientId: 'chronik-link',
+    requestTimeoutMs: timeoutMsOf(given),
+  })
+  try {
+    const sourceClusterId = await identify(source).catch((error: unknown) => {
+      throw sourceFailure(error, bootstrap.map(hostPort).join(', '), config)
+    })
+    return await withDestination(world, given, async (destination) => {
+      if ((await destination.refresh([])).clusterId === sourceClusterId) {
+        throw usage(
+          '--from and --bootstrap lead to the same cluster; --bootstrap names the Chronik cluster that receives the copy',
+        )
+      }
+      const includesGroup = (): boolean => copies(given, 'groups')
+      return action({ source, destination, sourceClusterId, includesTopic, includesGroup })
+    })
+  } finally {
+    source.close()
+  }
+}
+
+const FETCH_VERSION_MIN = 12
+
+async function identify(source: Cluster): Promise<string> {
+  const connection = await source.anyConnection()
+  const { clusterId } = await source.refresh([])
+  const isRecent =
+    (connection.versionOf(fetch) ?? 0) >= FETCH_VERSION_MIN &&
+    connection.versionOf(describeCluster) !== undefined
+  if (clusterId !== null && isRecent) return clusterId
+  throw new Failure(
+    'it lacks APIs of Kafka 2.8, which a link needs; upgrade it, or use MirrorMaker 2',
+  )
+}
+
+function sourceFailure(error: unknown, where: string, config: CommandConfig | undefined): unknown {
+  const failure = explained(error, {
+    ...{ where, isConnected: false, suggest: (words) => `"chronik ${words}"` },
+    usesTls: config?.connection.tls !== undefined,
+    usesSasl: config?.connection.login !== undefined,
+    flags: { config: '--from-config', noListener: 'check --from' },
+  })
+  return failure instanceof Failure
+    ? new Failure(`the source: ${failure.message}`, { cause: error })
+    : failure
+}

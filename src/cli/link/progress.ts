@@ -1,0 +1,94 @@
+// What a running link tells the person who watches it.
+
+import { linkStatusOf } from '../../base/link-status.ts'
+import type { LinkProgress } from '../../link/link-types.ts'
+import { bytesText, plural, timeLeftText } from '../amounts.ts'
+import type { LinkGiven, LinkWorld } from './options.ts'
+import { lagText, sumOf } from './report.ts'
+
+export const PROGRESS_INTERVAL_MS = 1_000
+/** Between two lines of a log, unless the state changes. */
+const LINE_MS = { copying: 10_000, otherwise: 60_000 }
+/** Rates are averages over this many intervals. */
+const SAMPLES_MAX = 10
+
+function summaryOf(progress: LinkProgress, nowMs: number) {
+  const { copiedBytes, copiedRecords, groups, promotedTopics } = progress
+  const topics = progress.topics.map((link) => linkStatusOf(link, nowMs))
+  const isCopying = topics.some(
+    ({ lagSeconds, state }) => lagSeconds === null && state !== 'stopped',
+  )
+  return {
+    ...{ topics, copiedBytes, copiedRecords, groups, promotedTopics },
+    state: topics.length === 0 ? 'idle' : isCopying ? 'copying' : 'following',
+    lagRecords: sumOf(topics, ({ lagRecords }) => lagRecords),
+    lagSeconds: isCopying
+      ? null
+      : topics.reduce((most, { lagSeconds }) => Math.max(most, lagSeconds ?? 0), 0),
+    stoppedTopics: topics.filter(({ state }) => state === 'stopped').length,
+    skippedTopics: progress.skippedTopics.size,
+  }
+}
+
+type Summary = ReturnType<typeof summaryOf>
+
+export class LinkProgressReport {
+  readonly #world: LinkWorld
+  readonly #isJson: boolean
+  readonly #samples: (Pick<Summary, 'copiedBytes' | 'lagRecords'> & { readonly atMs: number })[]
+  #lastLine = { state: '', atMs: 0 }
+
+  constructor(world: LinkWorld, { json }: LinkGiven) {
+    this.#world = world
+    this.#isJson = json === true
+    this.#samples = [{ copiedBytes: 0, lagRecords: 0, atMs: world.env.clock.monotonicMs() }]
+  }
+
+  async show(progress: LinkProgress): Promise<void> {
+    const { env, output, say, progress: overwrite } = this.#world
+    const summary = summaryOf(progress, env.clock.nowMs())
+    const { copiedBytes, lagRecords, topics } = summary
+    const atMs = env.clock.monotonicMs()
+    const oldest = this.#samples[0]!
+    if (this.#samples.push({ copiedBytes, lagRecords, atMs }) > SAMPLES_MAX) this.#samples.shift()
+    const seconds = (atMs - oldest.atMs) / 1000
+    const bytesPerSecond = Math.round((copiedBytes - oldest.copiedBytes) / seconds)
+    if (this.#isJson)
+      return output.write(
+        `${JSON.stringify({ ...summary, topics: topics.length, bytesPerSecond })}\n`,
+      )
+    const text = textOf(summary, bytesPerSecond, (oldest.lagRecords - lagRecords) / seconds)
+    if (overwrite !== undefined) return overwrite(text)
+    const state = [
+      summary.state,
+      topics.length,
+      summary.promotedTopics,
+      summary.stoppedTopics,
+      summary.skippedTopics,
+    ].join()
+    const dueMs =
+      this.#lastLine.atMs + (summary.state === 'copying' ? LINE_MS.copying : LINE_MS.otherwise)
+    if (state === this.#lastLine.state && atMs < dueMs) return
+    this.#lastLine = { state, atMs }
+    say(text)
+  }
+}
+
+/** `gain`: the records by which the lag shrinks in a second. */
+function textOf(summary: Summary, bytesPerSecond: number, gain: number): string {
+  const { state, topics, lagRecords, lagSeconds, promotedTopics, stoppedTopics, skippedTopics } =
+    summary
+  const others = Object.entries({
+    promoted: promotedTopics,
+    stopped: stoppedTopics,
+    skipped: skippedTopics,
+  })
+    .map(([word, count]) => (count === 0 ? '' : `; ${plural(count, 'topic')} ${word}`))
+    .join('')
+  if (state === 'idle') return `no topic to copy${others}`
+  const records = plural(lagRecords, 'record')
+  const left = gain > 0 ? ` (${timeLeftText(lagRecords / gain)})` : ''
+  const lag =
+    lagSeconds === null ? `${records} left${left}` : `lag ${records}, ${lagText(lagSeconds)}`
+  return `${state} ${plural(topics.length, 'topic')}: ${bytesText(summary.copiedBytes)} at ${bytesText(bytesPerSecond)}/s, ${lag}${others}`
+}

@@ -1,0 +1,67 @@
+// How the link commands print their results.
+
+import type { LinkStatus } from '../../base/link-status.ts'
+import { visibleText } from '../../base/visible-text.ts'
+import { plural, timeLeftText } from '../amounts.ts'
+import type { LinkGiven, LinkWorld } from './options.ts'
+
+export interface TopicRemark {
+  readonly topic: string | null
+  readonly partition?: number | null
+  readonly message: string
+}
+
+const NAMES_SHOWN_MAX = 20
+const LINES_SHOWN_MAX = 50
+
+/** Prints the value with --json, and otherwise the paragraphs that are not empty. */
+export function print(
+  world: LinkWorld,
+  { json }: LinkGiven,
+  value: object,
+  paragraphs: readonly string[],
+): Promise<void> {
+  const text = paragraphs
+    .map((one) => one.trimEnd())
+    .filter((one) => one !== '')
+    .join('\n\n')
+  return world.output.write(`${json === true ? JSON.stringify(value) : text}\n`)
+}
+
+export function namesText(names: readonly string[]): string {
+  const more = names.length - NAMES_SHOWN_MAX
+  return names.slice(0, NAMES_SHOWN_MAX).join(', ') + (more > 0 ? ` and ${more} more` : '')
+}
+
+/** A paragraph in which equal messages share a line; empty without remarks. */
+export function remarksText(title: string, remarks: readonly TopicRemark[]): string {
+  const lines = Array.from(
+    Map.groupBy(remarks, ({ message }) => message),
+    ([message, same]) => {
+      const names = same.flatMap(({ topic, partition = null }) =>
+        topic === null ? [] : partition === null ? topic : `${topic}-${partition}`,
+      )
+      return `  ${visibleText(names.length === 0 ? message : `${namesText(names)}: ${message}`)}`
+    },
+  )
+  const more = lines.splice(LINES_SHOWN_MAX).length
+  if (more > 0) lines.push(`  and ${more} more, which --json lists`)
+  return lines.length === 0 ? '' : [`${title}:`, ...lines].join('\n')
+}
+
+export const general = (message: string): TopicRemark => ({ topic: null, message })
+
+export const problemsOf = (topics: readonly LinkStatus[]): TopicRemark[] =>
+  topics.flatMap(({ topic, problems }) => problems.map((problem) => ({ topic, ...problem })))
+
+export const sumOf = <T>(items: readonly T[], amountOf: (item: T) => number | null): number =>
+  items.reduce((sum, item) => sum + (amountOf(item) ?? 0), 0)
+
+export const lagText = (seconds: number): string =>
+  seconds < 10 ? `${seconds.toFixed(1)} s` : timeLeftText(seconds)
+
+export const topicsText = (topics: readonly { readonly partitions: number }[]): string =>
+  `${plural(topics.length, 'topic')} with ${plural(
+    sumOf(topics, ({ partitions }) => partitions),
+    'partition',
+  )}`

@@ -1,0 +1,100 @@
+// Follows the source's schema registry. While topics are linked, this cluster's registry stays in IMPORT mode, so that no client takes an
+// id which the source may still assign. The ledger records that, so that a promotion or a failover knows to end it.
+
+import { Failure, usage } from '../../base/failure.ts'
+import { Ledger } from '../../link/metadata/ledger.ts'
+import type { LinkScope, SyncResult } from '../../link/metadata/scope.ts'
+import { AdminClient } from '../admin-client.ts'
+import { tlsFrom } from '../client-tls.ts'
+import { importRegistry } from '../schema/import-registry.ts'
+import { RegistryClient } from '../schema/registry-client.ts'
+import { type LinkGiven, type LinkWorld, sourceConfigOf } from './options.ts'
+
+type Scope = Pick<LinkScope, 'destination' | 'sourceClusterId'>
+
+const IMPORT_MODE = 'import mode'
+const USER_INFO = 'basic.auth.user.info'
+
+/** Its credentials and TLS settings have the names that Confluent's serializers use. */
+export async function sourceRegistry(world: LinkWorld, given: LinkGiven): Promise<RegistryClient> {
+  const url = URL.parse(given.fromRegistry ?? '')
+  if (url === null || !['http:', 'https:'].includes(url.protocol)) {
+    throw usage('--from-registry: give the URL of the registry, such as http://schemas:8081')
+  }
+  const login = `set ${USER_INFO}=USER:PASSWORD in the --from-config file`
+  if (url.username !== '' || url.password !== '')
+    throw usage(`--from-registry: remove the credentials, and ${login}`)
+  const text = (await sourceConfigOf(world, given))?.text ?? (() => '')
+  const own = (name: string): string => text(`schema.registry.${name}`)
+  const tls = await tlsFrom(given.fromConfig ?? '', own, world.readFile)
+  if (url.protocol === 'http:' && Object.keys(tls).length > 0) {
+    throw usage('--from-registry: the schema.registry.ssl properties need an https:// URL')
+  }
+  return RegistryClient.at(world, url, {
+    userInfo: own(USER_INFO) || text(USER_INFO) || undefined,
+    tls,
+    hints: {
+      address:
+        "check --from-registry; the URL of a Chronik node's HTTP port ends in /schema-registry",
+      login: `the source's registry requires authentication; ${login}`,
+      truststore: ' (set schema.registry.ssl.truststore.location in the --from-config file)',
+    },
+  })
+}
+
+/** --http has a default, which may lead to another cluster, even to the source. */
+async function ownRegistry(
+  world: LinkWorld,
+  given: LinkGiven,
+  { destination }: Scope,
+): Promise<RegistryClient> {
+  const { clusterId } = await (await AdminClient.open(world, given)).status()
+  if (clusterId !== (await destination.refresh([])).clusterId) {
+    throw usage(
+      '--http and --bootstrap lead to different clusters; give the HTTP address of a node that receives the copy',
+    )
+  }
+  return RegistryClient.open(world, given)
+}
+
+export async function syncSchemas(
+  world: LinkWorld,
+  given: LinkGiven,
+  scope: Scope,
+  dryRun: boolean,
+): Promise<SyncResult> {
+  const registries = {
+    source: await sourceRegistry(world, given),
+    target: await ownRegistry(world, given, scope),
+  }
+  const { imported, alreadyPresent } = await importRegistry(registries, {
+    ...{ contextPrefix: '', dryRun, keepImportMode: true, onProgress: () => undefined },
+    conflictAdvice:
+      'Keep using the source\'s registry, or copy it with "chronik schema import --context NAME".',
+    beforeChange: async () => (await Ledger.read(scope, 'registry')).add([IMPORT_MODE]),
+  })
+  return { count: imported + alreadyPresent, notes: [] }
+}
+
+export const holdsRegistry = async (scope: Scope): Promise<boolean> =>
+  (await Ledger.read(scope, 'registry')).has(IMPORT_MODE)
+
+/** Lets clients register schemas here. */
+export async function releaseRegistry(
+  world: LinkWorld,
+  given: LinkGiven,
+  scope: Scope,
+): Promise<void> {
+  try {
+    const registry = await ownRegistry(world, given, scope)
+    const { mode } = await registry.get<{ mode: string }>('/mode')
+    if (mode === 'IMPORT') await registry.send('PUT', '/mode', { mode: 'READWRITE' })
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error
+    throw new Failure(
+      `the topics are writable, but the schema registry is still in IMPORT mode: ${error.message}\nRepeat this command.`,
+      { cause: error },
+    )
+  }
+  await (await Ledger.read(scope, 'registry')).keepOnly([])
+}

@@ -1,0 +1,148 @@
+// `chronik link start`: runs the link, and beside it the loops for metadata and progress.
+
+import { Waiting } from '../../backup/waiting.ts'
+import { Failure } from '../../base/failure.ts'
+import { Metrics } from '../../base/metrics/registry.ts'
+import type { Logger } from '../../env/env.ts'
+import { createLogger } from '../../env/node/logger.ts'
+import { declareLinkMetrics } from '../../link/link-metrics.ts'
+import { LinkRun } from '../../link/link-run.ts'
+import type { LinkOptions } from '../../link/link-types.ts'
+import type { LinkScope } from '../../link/metadata/scope.ts'
+import { TopicPlanner } from '../../link/metadata/topic-planner.ts'
+import { bytesText, plural } from '../amounts.ts'
+import { serveMetrics } from '../metrics-listener.ts'
+import { parseRate } from '../scaling/moving.ts'
+import { type SyncedPart, metadataParts, syncPart } from './metadata.ts'
+import { copies, type LinkGiven, type LinkWorld, withBothClusters } from './options.ts'
+import { PROGRESS_INTERVAL_MS, LinkProgressReport } from './progress.ts'
+
+export interface StartGiven extends LinkGiven {
+  readonly rate?: string
+  readonly metrics?: string
+}
+
+const METADATA_INTERVAL_MS = 5_000
+/** A pause is at least this many times as long as the round before it, which spares a large registry. */
+const PAUSE_FACTOR = 4
+const PAUSE_MS_MAX = 60_000
+
+/** Logs each warning about a subject once, for as long as it holds. */
+function warningsTo(log: Logger): (subject: string, warnings: readonly string[]) => void {
+  const logged = new Map<string, ReadonlySet<string>>()
+  return (subject, warnings) => {
+    for (const warning of warnings)
+      if (logged.get(subject)?.has(warning) !== true) log.warn(warning)
+    if (warnings.length === 0) logged.delete(subject)
+    else logged.set(subject, new Set(warnings))
+  }
+}
+
+export function linkOptionsOf(world: LinkWorld, given: LinkGiven, scope: LinkScope): LinkOptions {
+  const write = (line: string): void => {
+    world.progress?.('')
+    world.say(line.trimEnd())
+  }
+  const log = createLogger({ json: given.json === true, write })
+  const planner = new TopicPlanner(scope)
+  const warn = warningsTo(log)
+  return {
+    ...{ ...scope, log, copiesGroups: copies(given, 'groups') },
+    planTopics: async (topics) => {
+      const plans = await planner.plan(topics)
+      for (const [topic, plan] of plans) {
+        if (typeof plan !== 'string')
+          warn(
+            topic,
+            plan.dropped.map((config) => `topic ${topic}: not copied: ${config}`),
+          )
+      }
+      return plans
+    },
+  }
+}
+
+export function startAction(world: LinkWorld, given: StartGiven): Promise<void> {
+  const bytesPerSecondMax = parseRate(given.rate ?? 'off', '--rate') ?? undefined
+  return withBothClusters(world, given, async (scope) => {
+    const options = linkOptionsOf(world, given, scope)
+    const link = new LinkRun({ ...options, bytesPerSecondMax })
+    const warn = warningsTo(options.log)
+    const failing = new Map<SyncedPart, boolean>()
+    const sync = async (part: SyncedPart): Promise<void> => {
+      warn(part, (await syncPart(world, given, scope, { part })).notes)
+      failing.set(part, false)
+    }
+    const metrics = new Metrics()
+    declareLinkMetrics(metrics, () => link.progress, failing)
+    const listener = await serveMetrics(world, given, metrics)
+    const loops = new Loops(world, link)
+    try {
+      // Before any record, so that no copy is readable without its ACLs.
+      for (const part of metadataParts(given)) await sync(part)
+      for (const part of metadataParts(given)) {
+        loops.every(METADATA_INTERVAL_MS, () =>
+          sync(part).catch((error: unknown) => {
+            if (!(error instanceof Failure)) throw error
+            failing.set(part, true)
+            if (!loops.isOver) warn(part, [`${error.message}; retrying`])
+          }),
+        )
+      }
+      const report = new LinkProgressReport(world, given)
+      loops.every(PROGRESS_INTERVAL_MS, () => report.show(link.progress))
+      options.log.info('the link is running', { source: scope.sourceClusterId })
+      await loops.run()
+    } finally {
+      world.progress?.('')
+      await listener?.close()
+    }
+    const { copiedRecords, copiedBytes } = link.progress
+    options.log.info(
+      `the link has stopped after ${plural(copiedRecords, 'record')} (${bytesText(copiedBytes)}); the same command resumes it`,
+    )
+  })
+}
+
+/** Loops that end with the link. One that throws ends the link. */
+class Loops {
+  isOver = false
+  readonly #world: LinkWorld
+  readonly #link: LinkRun
+  readonly #waiting = new Waiting()
+  readonly #errors: unknown[] = []
+
+  constructor(world: LinkWorld, link: LinkRun) {
+    this.#world = world
+    this.#link = link
+  }
+
+  every(intervalMs: number, round: () => Promise<void>): void {
+    const { env } = this.#world
+    const loop = async (): Promise<void> => {
+      for (let tookMs = 0; !this.isOver;) {
+        const pauseMs = Math.max(intervalMs, Math.min(tookMs * PAUSE_FACTOR, PAUSE_MS_MAX))
+        await this.#waiting.until(() => this.isOver, pauseMs, env)
+        const startMs = env.clock.monotonicMs()
+        if (!this.isOver) await round()
+        tookMs = env.clock.monotonicMs() - startMs
+      }
+    }
+    loop().catch((error: unknown) => {
+      this.#errors.push(error)
+      this.#link.stop()
+    })
+  }
+
+  async run(): Promise<void> {
+    const off = this.#world.onStop(() => this.#link.stop())
+    try {
+      await this.#link.run()
+    } finally {
+      off()
+      this.isOver = true
+      this.#waiting.wake()
+    }
+    if (this.#errors.length > 0) throw this.#errors[0]
+  }
+}

@@ -1,0 +1,236 @@
+// `chronik link promote` and `chronik link failover`.
+
+import type { Command } from 'commander'
+import { Failure, usage } from '../../base/failure.ts'
+import { positive } from '../../base/given-values.ts'
+import { linkStatusOf } from '../../base/link-status.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { userWarnings } from '../../link/inspect/check.ts'
+import {
+  type LinkedTopic,
+  type Obstacle,
+  type Promotion,
+  PromotionRefused,
+} from '../../link/link-types.ts'
+import { Ledger } from '../../link/metadata/ledger.ts'
+import type { LinkScope } from '../../link/metadata/scope.ts'
+import { failover, promote } from '../../link/promotion.ts'
+import { plural } from '../amounts.ts'
+import { secondsText } from '../backup-copy.ts'
+import { confirm } from '../confirm.ts'
+import { type SyncedPart, metadataParts, syncPart, topicPhases } from './metadata.ts'
+import {
+  copies,
+  type LinkGiven,
+  type LinkWorld,
+  topicFilter,
+  withBothClusters,
+  withDestination,
+} from './options.ts'
+import {
+  general,
+  namesText,
+  print,
+  problemsOf,
+  type TopicRemark,
+  remarksText,
+  sumOf,
+} from './report.ts'
+import { holdsRegistry, releaseRegistry } from './schemas.ts'
+import { linkOptionsOf } from './start.ts'
+import { describeLinks } from '../../link/link-state.ts'
+import { isLinked } from '../../base/topic-link.ts'
+
+export interface SwitchGiven extends LinkGiven {
+  readonly yes?: boolean
+  readonly wait: string
+  readonly quietSeconds: string
+}
+
+const NOTHING = 'nothing was promoted'
+
+const ADVICE: Readonly<Record<Obstacle['kind'], string>> = {
+  written: "Stop the source's producers.",
+  'open-transaction': 'Wait until the open transactions commit or time out.',
+  consumed: "Stop the source's consumers.",
+  behind: 'Wait until "chronik link status" shows no lag.',
+  stopped:
+    'Delete a stopped topic here to copy it again, or keep it as it is with "chronik link failover --topic NAME".',
+  'not-linked': 'Check --from, or leave those topics out with --exclude.',
+}
+
+export function promoteAction(
+  world: LinkWorld,
+  given: SwitchGiven,
+  command: Command,
+): Promise<void> {
+  const quietMs = positive(given.quietSeconds, '--quiet-seconds') * 1000
+  const timeoutMs = positive(given.wait, '--wait') * 1000 + quietMs
+  return withBothClusters(world, given, async (scope) => {
+    const { linked } = await topicPhases(scope)
+    const chosen = linked.filter(scope.includesTopic)
+    const parts = chosen.length === 0 ? [] : await followedParts(given, scope)
+    if (given.yes !== true && chosen.length > 0) {
+      await confirm(world, {
+        question: `Stop copying ${namesText(chosen)}, and accept writes here?`,
+        command,
+        nothing: NOTHING,
+      })
+    }
+    const notes = chosen.length === 0 ? [] : await userWarnings(scope)
+    const chosenNames = new Set(chosen)
+    const chosenScope = { ...scope, includesTopic: (name: string) => chosenNames.has(name) }
+    const result = await promote({
+      ...{ ...linkOptionsOf(world, given, scope), quietMs, timeoutMs },
+      beforeRelease: async () => {
+        for (const part of parts)
+          notes.push(...(await syncPart(world, given, chosenScope, { part })).notes)
+      },
+      onWaiting: ([first]) =>
+        world.progress?.(first === undefined ? '' : `waiting for ${first.topic}: ${first.message}`),
+    })
+      .finally(() => world.progress?.(''))
+      .catch((error: unknown) => refuse(world, given, error))
+    await finish(world, given, scope.destination, {
+      result,
+      notes: notes.map(general),
+      missing: result.late,
+    })
+    if (result.late.length > 0) {
+      throw new Failure(
+        'the topics are promoted, but the source changed after the last check; stop its clients, and see "Late writes" in docs/link.md',
+      )
+    }
+  })
+}
+
+/** A promotion completes what the link has been copying, also where its --skip is not repeated. */
+async function followedParts(given: LinkGiven, scope: LinkScope): Promise<SyncedPart[]> {
+  if (
+    given.fromRegistry === undefined &&
+    copies(given, 'schemas') &&
+    (await holdsRegistry(scope))
+  ) {
+    throw usage(
+      `${NOTHING}: the link copies schemas, so give --from-registry to copy the last ones, or --skip schemas`,
+    )
+  }
+  const parts: SyncedPart[] = []
+  for (const part of metadataParts(given)) {
+    if (
+      part === 'schemas' ||
+      !(await Ledger.read(scope, part === 'acls' ? 'acl' : 'quota')).isEmpty
+    )
+      parts.push(part)
+  }
+  return parts
+}
+
+async function refuse(world: LinkWorld, given: LinkGiven, error: unknown): Promise<never> {
+  if (!(error instanceof PromotionRefused)) throw error
+  const { obstacles } = error
+  if (given.json === true) await print(world, given, { promoted: [], obstacles }, [])
+  const advice = [
+    ...new Set(obstacles.map(({ kind }) => ADVICE[kind])),
+    'Then repeat this command.',
+  ]
+  throw new Failure(`${remarksText(error.message, obstacles)}\n${advice.join(' ')}`, {
+    cause: error,
+  })
+}
+
+export function failoverAction(
+  world: LinkWorld,
+  given: SwitchGiven,
+  command: Command,
+): Promise<void> {
+  const includesTopic = topicFilter(given)
+  return withDestination(world, given, async (destination) => {
+    const chosen = (await describeLinks(destination)).filter(
+      (link) => isLinked(link) && includesTopic(link.name),
+    )
+    if (given.yes !== true && chosen.length > 0) {
+      world.say(remarksText('May be missing here', chosen.map(possiblyMissing)))
+      await confirm(world, {
+        question: `Stop copying ${plural(chosen.length, 'topic')}, and accept writes here?`,
+        command,
+        nothing: NOTHING,
+      })
+    }
+    const result = await failover({ destination, includesTopic })
+    const caution =
+      'consumers may repeat records, and transactions may be incomplete; keep clients away from the source'
+    const notes = result.promoted.length === 0 ? [] : [general(caution)]
+    await finish(world, given, destination, {
+      result,
+      notes,
+      missing: result.promoted.map(possiblyMissing),
+    })
+  })
+}
+
+function possiblyMissing({ name: topic, caughtUpAtMs, partitions }: LinkedTopic): TopicRemark {
+  const known = sumOf([...partitions.values()], ({ sourceEnd, end }) =>
+    Math.max(0, sourceEnd - end),
+  )
+  const since =
+    caughtUpAtMs < 0
+      ? 'records of any age, because the first copy was not complete'
+      : `records that the source acknowledged after ${secondsText(caughtUpAtMs)}`
+  return { topic, message: `${since} (last known lag: ${plural(known, 'record')})` }
+}
+
+interface Outcome {
+  readonly result: Promotion
+  readonly notes: readonly TopicRemark[]
+  readonly missing: readonly TopicRemark[]
+}
+
+/** Prints the outcome, and then opens the schema registry if no topic of the source is still linked. */
+async function finish(
+  world: LinkWorld,
+  given: LinkGiven,
+  destination: Cluster,
+  { result, notes, missing }: Outcome,
+): Promise<void> {
+  const { groups } = result
+  const statuses = result.promoted.map((link) => linkStatusOf(link, world.env.clock.nowMs()))
+  const promoted = statuses.map(({ topic }) => topic)
+  const alreadyPromoted = result.alreadyPromoted.map(({ name }) => name)
+  const warnings = [
+    ...problemsOf(statuses),
+    ...result.aborted.map(({ topic, partition, transactions }) => ({
+      topic,
+      partition,
+      message: `aborted ${plural(transactions, 'open transaction')}`,
+    })),
+    ...result.notLinked.map((topic) => ({ topic, message: 'in the source, but never linked' })),
+    ...Array.from(result.skippedGroups, ([group, why]) =>
+      general(`the offsets of group ${group} were not copied: ${why}`),
+    ),
+    ...notes,
+  ]
+  const offsets = groups === 0 ? '' : ` with the offsets of ${plural(groups, 'group')}`
+  await print(world, given, { promoted, alreadyPromoted, groups, missing, warnings }, [
+    promoted.length === 0
+      ? ''
+      : `Promoted ${plural(promoted.length, 'topic')}${offsets}: ${namesText(promoted)}.\nRestart their clients with this cluster's address.`,
+    alreadyPromoted.length === 0 ? '' : `Already promoted: ${namesText(alreadyPromoted)}.`,
+    remarksText('May be missing here', missing),
+    remarksText('Warnings', warnings),
+  ])
+  for (const sourceClusterId of new Set(
+    [...result.promoted, ...result.alreadyPromoted].map((link) => link.sourceClusterId),
+  )) {
+    const scope = { destination, sourceClusterId }
+    if (!(await holdsRegistry(scope))) continue
+    if ((await topicPhases(scope)).isFinished) {
+      await releaseRegistry(world, given, scope)
+      world.say('the schema registry of this cluster now accepts new schemas')
+    } else {
+      world.say(
+        "other topics are still linked, so producers must keep using the source's schema registry",
+      )
+    }
+  }
+}

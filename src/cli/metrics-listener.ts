@@ -1,0 +1,31 @@
+// Serves the metrics of a long-running command at the address of its --metrics option.
+
+import { Failure } from '../base/failure.ts'
+import { parseAddress } from '../base/given-values.ts'
+import type { Metrics } from '../base/metrics/registry.ts'
+import { NetError, type NetListener } from '../env/network.ts'
+import type { BackupWorld } from './backup-options.ts'
+
+export async function serveMetrics(
+  world: BackupWorld,
+  given: { readonly metrics?: string },
+  metrics: Metrics,
+): Promise<NetListener | undefined> {
+  if (given.metrics === undefined) return undefined
+  const address = parseAddress(given.metrics, '--metrics')
+  const { NodeHttp } = await import('../env/node/node-http.ts')
+  const { METRICS_PATH, metricsPage } = await import('../admin/metrics-page.ts')
+  const page = metricsPage(metrics, world.storeEnv)
+  const listening = new NodeHttp().listen(address, (request) =>
+    request.path === METRICS_PATH
+      ? page(request)
+      : {
+          status: 404,
+          contentType: 'text/plain; charset=utf-8',
+          body: `only ${METRICS_PATH} is served here\n`,
+        },
+  )
+  return listening.catch((error: unknown) => {
+    throw error instanceof NetError ? new Failure(`--metrics: ${error.message}`) : error
+  })
+}

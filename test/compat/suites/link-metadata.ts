@@ -1,0 +1,172 @@
+// A link from a secured Apache Kafka, with only the ACLs that docs/link.md asks for: authentication, check, configs, ACLs and quotas.
+
+import assert from 'node:assert/strict'
+import { readFile, writeFile } from 'node:fs/promises'
+import { parseAddress } from '../../../src/base/given-values.ts'
+import { withClusterAt } from '../../../src/chaos/clients/addresses.ts'
+import { sleep, waitFor } from '../../../src/chaos/processes/process.ts'
+import { readCommandConfig } from '../../../src/cli/command-config.ts'
+import { commandsFor, type Setting } from '../../../src/cli/testing/run-command.ts'
+import { setPassword } from '../../../src/client/admin-users.ts'
+import { BrokerConnection, CONNECTION_DEFAULTS } from '../../../src/client/connection.ts'
+import { nodeEnv } from '../../../src/env/node/node-env.ts'
+import { metadata } from '../../../src/protocol/messages/metadata.ts'
+import { Chronik } from '../../../src/server/chronik.ts'
+import { SOURCE_VERSIONS, type SourceVersion } from '../link/kafka-source.ts'
+import {
+  PASSWORD,
+  type SecuredSource,
+  SESSION_MS,
+  startSecuredSource,
+} from '../link/secured-source.ts'
+import type { Context, Suite } from '../suite.ts'
+
+const WAIT_MS = 60_000
+
+/** Runs a command, asserts its exit code, and returns what it printed. */
+type Run = (line: string, setting?: Setting & { readonly exit?: number }) => Promise<string>
+
+interface Bench extends Pick<SecuredSource, 'logins'> {
+  readonly version: SourceVersion
+  readonly kafka: Run
+  readonly chronik: Run
+}
+
+const TESTS: Readonly<Record<string, (bench: Bench) => Promise<void>>> = {
+  'every way to authenticate': authenticate,
+  'a connection outlives its SASL session': reauthenticate,
+  'check names what would not work': check,
+  'configs, ACLs and quotas are followed up to the promotion': follow,
+}
+
+export const linkMetadataSuite: Suite = {
+  name: 'link-metadata',
+  needs: ['java'],
+  tests: (context) =>
+    SOURCE_VERSIONS.flatMap((version) => {
+      let bench: Promise<Bench> | undefined
+      return Object.entries(TESTS).map(([name, test]) => ({
+        name: `Kafka ${version}: ${name}`,
+        timeoutMs: 5 * WAIT_MS,
+        run: async () => test(await (bench ??= prepare(context, version))),
+      }))
+    }),
+}
+
+const runnerFor =
+  (bootstrap: string): Run =>
+  async (line, { exit = 0, ...setting } = {}) => {
+    const { code, out, said } = await commandsFor(bootstrap)(line, setting)
+    assert.equal(code, exit, `${line}: ${out}${said}`)
+    return line.includes('--json') ? out : out + said
+  }
+
+async function prepare(context: Context, version: SourceVersion): Promise<Bench> {
+  // The previous version's Kafka is no longer needed.
+  await context.endSuite()
+  const { bootstrap, logins } = await startSecuredSource(context, version)
+  const node = await Chronik.start({
+    config: {
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'super.users': 'User:ANONYMOUS',
+    },
+  })
+  context.afterSuite(() => node.stop())
+  await withClusterAt(nodeEnv(), bootstrap, (cluster) => setPassword(cluster, 'link', PASSWORD))
+  const kafka = runnerFor(bootstrap)
+  await kafka('acl add --user link --allow describe,describe-configs --cluster')
+  await kafka('acl add --user link --allow read,describe-configs --topic *')
+  await kafka('acl add --user link --allow describe --group *')
+  await kafka('quota set --user alice --produce 1000000')
+  await kafka('topic create orders --partitions 2 --config unclean.leader.election.enable=true')
+  await kafka('produce orders', { input: ['a\nb\nc\n'] })
+  await kafka('consume orders --group billing --until-end')
+  return { version, logins, kafka, chronik: runnerFor(node.bootstrap) }
+}
+
+async function authenticate({ logins, chronik }: Bench): Promise<void> {
+  for (const file of Object.values(logins)) {
+    assert.match(
+      await chronik(`link check --from-config ${file} --topic orders`),
+      /up to 3 records .* 1 group, 5 ACLs, 1 quota/,
+    )
+  }
+  for (const [login, right, wrong, message] of [
+    ['plain', PASSWORD, 'other', /the source: .*user link: Authentication failed/],
+    ['plain', 'SASL_PLAINTEXT', 'PLAINTEXT', /requires SASL, use --from-config/],
+    ['scram-256', /^ssl.*/gm, '', /ssl\.truststore\.location in the --from-config file/],
+    ['oauth-unsecured', '_sub', '_name', /rejects the OAuth token/],
+  ] as const) {
+    const file = `${logins[login]}.wrong`
+    await writeFile(file, (await readFile(logins[login]!, 'utf8')).replace(right, wrong))
+    assert.match(await chronik(`link check --from-config ${file}`, { exit: 1 }), message)
+  }
+}
+
+async function reauthenticate({ logins }: Bench): Promise<void> {
+  const outlive = async (login: string): Promise<void> => {
+    const config = await readCommandConfig(logins[login]!, readFile)
+    const options = { ...CONNECTION_DEFAULTS, ...config.connection }
+    const connection = await BrokerConnection.open(
+      nodeEnv(),
+      parseAddress(config.bootstrap!, login),
+      options,
+    )
+    await sleep(SESSION_MS + 500)
+    await Promise.all([1, 2, 3].map(() => connection.request(metadata, () => ({ topics: [] }))))
+    connection.close()
+  }
+  await Promise.all(['plain', 'scram-512', 'oauth-java'].map(outlive))
+}
+
+async function check({ version, logins, kafka, chronik }: Bench): Promise<void> {
+  await kafka('acl add --user link --deny read --topic private')
+  await kafka('topic create private --partitions 1')
+  await kafka('produce private', { input: ['a\n'] })
+  if (version === '2.8') {
+    await kafka('topic create ancient --partitions 1 --config message.format.version=0.10.2')
+    await kafka('produce ancient --acks 1', { input: ['a\n'] })
+  }
+  const text = await chronik(`link check --from-config ${logins['plain']}`, { exit: 1 })
+  assert.match(text, /orders: not copied: unclean\.leader\.election\.enable=true/)
+  assert.match(text, /create these SCRAM users .*: link\n/)
+  assert.match(text, /Problems:[^]*private: .*TOPIC_AUTHORIZATION_FAILED/)
+  if (version === '2.8')
+    assert.match(
+      text,
+      /ancient: message\.format\.version[^]*ancient: .*format of a Kafka before 0\.11/,
+    )
+}
+
+async function follow({ logins, kafka, chronik }: Bench): Promise<void> {
+  const from = `--from-config ${logins['scram-512']} --topic orders`
+  const shows = (line: string, pattern: RegExp, isThere = true) =>
+    waitFor(`${pattern} in ${line}`, WAIT_MS, async () =>
+      pattern.test(await chronik(line)) === isThere ? true : undefined,
+    )
+  await chronik('acl add --user local --allow read --topic orders')
+  await kafka('acl add --user alice --allow read --topic orders')
+  let isDone = false
+  const link = chronik(`link start ${from} --json`, { stopWhen: () => isDone })
+  const changes = async (): Promise<void> => {
+    await shows('link status', /orders +following/)
+    await shows('topic describe orders', /retention\.ms\W+3600000000/)
+    await shows('acl list', /alice/)
+    await kafka('acl add --user * --deny write --topic *')
+    await kafka('acl remove --user alice --yes')
+    await kafka('quota set --user alice --produce 2000000')
+    await kafka('topic alter orders --config retention.ms=7200000')
+    await shows('acl list', /alice/, false)
+    await shows('quota list --json', /2000000/)
+    await shows('topic describe orders', /retention\.ms\W+7200000/)
+    assert.match(await chronik(`link verify ${from}`), /orders +3 +0 +equal/)
+    assert.match(
+      await chronik(`link promote ${from} --yes`),
+      /Promoted 1 topic with the offsets of 1 group/,
+    )
+  }
+  await Promise.all([link, changes().finally(() => (isDone = true))])
+  const acls = await chronik('acl list')
+  assert.match(acls, /User:local/)
+  assert.doesNotMatch(acls, /deny/)
+}
