@@ -28,6 +28,7 @@ export const problemMeanings = {
   'node-failed': 'A node exited or failed to start without cause.',
   'client-failed': 'A client or command got a response that makes no sense, or crashed.',
   'wire-order': 'Responses on a connection did not arrive in the order of the requests.',
+  'stale-session': 'A fetch session did not report an offset that a sessionless fetch had seen.',
   'retry-written': 'A retried batch was written twice.',
   'sequence-forgotten': 'A broker lost the state of an idempotent producer.',
   'out-of-order':

@@ -20,6 +20,7 @@ import { runProducer } from './producing.ts'
 import { runResender } from './resending.ts'
 import { buildRig } from './rig.ts'
 import { compareBytes, requireSettled } from './settling.ts'
+import { runSessionWatcher } from './session-watch.ts'
 import { runStayer } from './staying.ts'
 import type { SeedOptions, SeedResult } from './summary.ts'
 import { requireTidy, watchTiers } from './tier-watch.ts'
@@ -166,6 +167,7 @@ function spawnClients(world: World): void {
   world.spawn('churner', runChurner)
   world.spawn('resender', runResender)
   world.spawn('keeper', runKeeper)
+  world.spawn('session-watcher', runSessionWatcher)
   if (world.tiering !== undefined) world.spawn('ager', runAger)
   for (let id = 1; plan.nodes > 1 && id <= plan.nodes; id++) {
     world.spawn(`stayer-${id}`, (client) => runStayer(client, id))
