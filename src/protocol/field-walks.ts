@@ -23,7 +23,7 @@ export interface StructLayout {
   readonly defaults: Values
   /** A count of tagged fields follows the others. */
   readonly flexible: boolean
-  /** The fields that usually have their default: tagged ones, and those that this version lacks. Undefined: `writeRest` is always needed. */
+  /** Tagged fields and those that this version lacks, which are rarely set. Undefined: `writeRest` is always needed. */
   readonly rare: readonly string[] | undefined
   /** Called if the count of tagged fields is not 0. */
   readonly readTagged: (reader: Reader, value: Values, count: number) => void

@@ -53,7 +53,8 @@ async function watchOneLeader(client: Client): Promise<void> {
     for (const { partitionIndex, highWatermark, logStartOffset } of seen) {
       const last = reported.get(partitionIndex) ?? { highWatermark: -1, logStart: -1 }
       if (last.highWatermark >= highWatermark && last.logStart >= logStartOffset) continue
-      const text = `${TOPIC}-${partitionIndex} has offsets ${logStartOffset} to ${highWatermark}, but its session reported ${last.logStart} to ${last.highWatermark}`
+      const actual = `${TOPIC}-${partitionIndex} has offsets ${logStartOffset} to ${highWatermark}`
+      const text = `${actual}, but its session reported ${last.logStart} to ${last.highWatermark}`
       return world.report({ name: 'stale-session', where: client.name, text })
     }
     world.progressed(client)

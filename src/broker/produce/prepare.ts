@@ -29,11 +29,11 @@ export function prepare<Result>(
 ): Result | Promise<Result> {
   type Next = () => Result | Promise<Result>
   const { batches, timeoutMs, context } = operation
-  const after = (awaited: Promise<unknown> | undefined, waitMs: number, next: Next) => {
-    if (awaited === undefined) return next()
+  const after = (awaited: Promise<unknown> | undefined, waitMs: number, proceed: Next) => {
+    if (awaited === undefined) return proceed()
     return withTimeout(services.deadlines, waitMs, awaited, () => undefined).then(() => {
       operation.resolve()
-      return next()
+      return proceed()
     })
   }
   return after(whenLoaded(services, batches), timeoutMs, () => {
