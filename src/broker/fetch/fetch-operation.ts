@@ -15,7 +15,7 @@ import {
   type FetchSource,
   type Finder,
   type ReadLimits,
-  type Step,
+  type ReadStep,
 } from './fetch-reader.ts'
 import type { ActiveFetch, FetchSet } from './fetch-set.ts'
 
@@ -62,7 +62,7 @@ export class FetchOperation implements ActiveFetch {
   }
 
   /** Leaves the results in the set's pending entries. The caller must then call `commit` or `abort`. */
-  run(): Step {
+  run(): ReadStep {
     this.#set.attach(this)
     const reading = this.#reader.readPending()
     if (reading === undefined && this.#reader.remote === undefined) return this.#waitUnlessEnough()
@@ -97,7 +97,7 @@ export class FetchOperation implements ActiveFetch {
     this.#probeTimer ??= this.#services.env.timers.soon(() => this.#probe())
   }
 
-  async #afterSlowRead(reading: Step): Promise<void> {
+  async #afterSlowRead(reading: ReadStep): Promise<void> {
     this.#set.subscribe()
     await reading
     const remote = this.#reader.remote
@@ -110,7 +110,7 @@ export class FetchOperation implements ActiveFetch {
     await this.#waitUnlessEnough()
   }
 
-  #waitUnlessEnough(): Step {
+  #waitUnlessEnough(): ReadStep {
     const limits = this.#limits
     let bytesLeft = limits.maxBytes
     let sum = 0

@@ -32,7 +32,7 @@ export interface FetchSource {
 }
 
 /** Undefined: done without waiting. */
-export type Step = Promise<void> | undefined
+export type ReadStep = Promise<void> | undefined
 
 export class FetchReader {
   readonly #set: FetchSet
@@ -54,7 +54,7 @@ export class FetchReader {
     return this.#remote
   }
 
-  readPending(): Step {
+  readPending(): ReadStep {
     this.#source.revalidate()
     this.#set.sortPending()
     return this.#readFrom(0, new ResponseBudget(this.#limits))
@@ -91,7 +91,7 @@ export class FetchReader {
   }
 
   /** Continues synchronously until it depends on a disk read. */
-  #readFrom(first: number, budget: ResponseBudget): Step {
+  #readFrom(first: number, budget: ResponseBudget): ReadStep {
     const { pending } = this.#set
     const finder = this.#source.finder()
     const inFlight: Promise<void>[] = []
@@ -122,7 +122,7 @@ export class FetchReader {
     partition: Partition | ErrorCode,
     limit: number,
     budget: ResponseBudget,
-  ): Step {
+  ): ReadStep {
     const isFound = typeof partition !== 'number'
     this.#set.beginRead(entry, isFound ? partition : undefined)
     entry.readableBytes = 0

@@ -7,7 +7,7 @@ import type { RequestOf } from '../../protocol/message.ts'
 import type { fetch } from '../../protocol/messages/fetch.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { VirtualTime } from '../../replicated/testing/virtual-time.ts'
-import { type FetchSession, FetchSessions } from './fetch-sessions.ts'
+import { type FetchContext, FetchSessions } from './fetch-sessions.ts'
 
 type Request = RequestOf<typeof fetch>
 
@@ -52,7 +52,7 @@ function request(changes: Partial<Request> = {}, indexes: readonly number[] = [0
   }
 }
 
-function begun(sessions: FetchSessions, sent: Request): FetchSession {
+function begun(sessions: FetchSessions, sent: Request): FetchContext {
   const session = sessions.begin(sent, 12)
   assert.ok(typeof session !== 'number')
   return session
@@ -64,7 +64,7 @@ function opened(sessions: FetchSessions, indexes: readonly number[] = [0]): numb
   return session.id
 }
 
-const next = (sessions: FetchSessions, sessionId: number, sessionEpoch: number): FetchSession =>
+const next = (sessions: FetchSessions, sessionId: number, sessionEpoch: number): FetchContext =>
   begun(sessions, request({ sessionId, sessionEpoch, topics: [] }))
 
 test('without a free slot there is no session, until another is unused for long', async () => {

@@ -20,8 +20,8 @@ const NO_SESSION = 0
 const INITIAL_EPOCH = 0
 const FINAL_EPOCH = -1
 
-/** What a request reads. Only the cache writes the fields. */
-export interface FetchSession {
+/** A request's session, or what stands for one in a sessionless fetch. Only the cache writes the fields. */
+export interface FetchContext {
   /** `new`: it enters the cache with its first response, if there is a slot. Only `cached` sessions get incremental responses. */
   state: 'sessionless' | 'new' | 'cached'
   id: number
@@ -43,7 +43,7 @@ export interface FetchSessionsOptions {
 
 export class FetchSessions {
   readonly #options: Required<FetchSessionsOptions>
-  readonly #sessions = new Map<number, FetchSession>()
+  readonly #sessions = new Map<number, FetchContext>()
   #partitionCount = 0
   #metadataVersion = 0
   /** No session can be evicted until then. */
@@ -69,7 +69,7 @@ export class FetchSessions {
   }
 
   /** Applies the request to its session. */
-  begin(request: RequestOf<typeof fetch>, version: number): FetchSession | ErrorCode {
+  begin(request: RequestOf<typeof fetch>, version: number): FetchContext | ErrorCode {
     const usesTopicIds = version >= TOPIC_IDS_SINCE
     const { sessionId, sessionEpoch } = request
     const session = this.#sessions.get(sessionId)
@@ -101,7 +101,7 @@ export class FetchSessions {
   }
 
   /** Gives a new session its id, unless the cache is full. */
-  admit(session: FetchSession): void {
+  admit(session: FetchContext): void {
     const { set } = session
     if (this.#isClosed || set.isEmpty || set.size > this.#options.partitionsMax) return
     while (!this.#fits(set)) if (!this.#evictOldest()) return
@@ -119,12 +119,12 @@ export class FetchSessions {
     for (const session of this.#sessions.values()) this.#remove(session)
   }
 
-  #touch(session: FetchSession): void {
+  #touch(session: FetchContext): void {
     session.lastUsedMs = this.#options.clock.monotonicMs()
     this.#scheduleSweep()
   }
 
-  #remove({ id, set }: FetchSession): void {
+  #remove({ id, set }: FetchContext): void {
     this.#sessions.delete(id)
     this.#partitionCount -= set.size
     set.release()
@@ -138,7 +138,7 @@ export class FetchSessions {
   #evictOldest(): boolean {
     const nowMs = this.#options.clock.monotonicMs()
     if (nowMs <= this.#evictableAtMs) return false
-    let oldest: FetchSession | undefined
+    let oldest: FetchContext | undefined
     for (const session of this.#sessions.values()) {
       if (session.lastUsedMs < (oldest?.lastUsedMs ?? Infinity)) oldest = session
     }
@@ -177,7 +177,7 @@ function uncached(
   state: 'sessionless' | 'new',
   usesTopicIds: boolean,
   topics: RequestOf<typeof fetch>['topics'],
-): FetchSession {
+): FetchContext {
   const set = new FetchSet()
   for (const topic of topics) {
     if (state === 'new') set.update(topic, topic.partitions)

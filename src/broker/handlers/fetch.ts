@@ -10,7 +10,7 @@ import { FetchOperation } from '../fetch/fetch-operation.ts'
 import type { FetchSource } from '../fetch/fetch-reader.ts'
 import { type FetchResponse, FetchResponseBuilder } from '../fetch/fetch-response.ts'
 import type { FetchConsumer } from '../fetch/fetch-scope.ts'
-import type { FetchSession } from '../fetch/fetch-sessions.ts'
+import type { FetchContext } from '../fetch/fetch-sessions.ts'
 import { ReplicaSelector } from '../fetch/replica-selector.ts'
 import { Accepted, type Handled, NO_REPLY, type Outcome, type RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
@@ -66,14 +66,14 @@ class FetchCall implements FetchSource {
   readonly #services: Services
   readonly #context: RequestContext
   readonly #consumer: FetchConsumer
-  readonly #session: FetchSession
+  readonly #session: FetchContext
   readonly #operation: FetchOperation
 
   constructor(
     services: Services,
     context: RequestContext,
     request: Request,
-    session: FetchSession,
+    session: FetchContext,
   ) {
     const { config } = services
     const { principal, clientHost, listener } = context

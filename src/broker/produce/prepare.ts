@@ -6,15 +6,15 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { localWaitMs, withTimeout } from '../handlers/with-timeout.ts'
 import type { Services } from '../services.ts'
 import { isTransactionalBatch, ProduceJoins } from './joins.ts'
-import type { ProduceBatch } from './produce-batch.ts'
+import type { ProduceEntry } from './produce-entry.ts'
 import type { Prepared, ProduceOperation } from './produce-operation.ts'
 import { SchemaIdChecks, validatesSchemaIds } from './schema-ids.ts'
 
 /** Restored batches belong to no live transaction. */
-export const isTransactional = ({ isRestore, records }: ProduceBatch): boolean =>
+export const isTransactional = ({ isRestore, records }: ProduceEntry): boolean =>
   !isRestore && isTransactionalBatch(records)
 
-export function needsPreparation(batch: ProduceBatch): boolean {
+export function needsPreparation(batch: ProduceEntry): boolean {
   const { target } = batch
   if (typeof target === 'number') return target === ErrorCode.NOT_LEADER_OR_FOLLOWER
   return !target.producers.inStep || validatesSchemaIds(target.config) || isTransactional(batch)
@@ -54,7 +54,7 @@ export function prepare<Result>(
 
 function whenLoaded(
   { controller, partitions }: Services,
-  batches: readonly ProduceBatch[],
+  batches: readonly ProduceEntry[],
 ): Promise<unknown> | undefined {
   const waits: Promise<void>[] = []
   for (const { target, topic, topicId } of batches) {
@@ -69,7 +69,7 @@ function whenLoaded(
 
 function checkSchemaIds(
   { registry }: Services,
-  batches: readonly ProduceBatch[],
+  batches: readonly ProduceEntry[],
 ): SchemaIdChecks | undefined {
   let checks: SchemaIdChecks | undefined
   for (const { target, records, isRestore } of batches) {

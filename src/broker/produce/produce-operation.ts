@@ -21,11 +21,11 @@ import { localWaitMs } from '../handlers/with-timeout.ts'
 import type { Services } from '../services.ts'
 import { IMPLICIT_JOIN_SINCE, type ProduceJoins } from './joins.ts'
 import {
-  type ProduceBatch,
+  type ProduceEntry,
   type ProduceTopic,
   produceTopicOf,
   resolveTargets,
-} from './produce-batch.ts'
+} from './produce-entry.ts'
 import { type SchemaIdChecks, schemaIdRefusal } from './schema-ids.ts'
 
 type Response = ResponseInputOf<typeof produce>
@@ -54,7 +54,7 @@ export class ProduceOperation {
   readonly acks: number
   readonly timeoutMs: number
   /** Of all topics, in the order of the request. */
-  readonly batches: readonly ProduceBatch[]
+  readonly batches: readonly ProduceEntry[]
   readonly #topics: readonly ProduceTopic[]
   readonly #shared: ProduceServices
   #prepared: Prepared | undefined
@@ -67,7 +67,7 @@ export class ProduceOperation {
   #complete: ((outcome: Outcome<Response>) => void) | undefined
   #deadline: Deadline | undefined
   #leaders: CurrentLeaders | undefined
-  #firstRejected: ProduceBatch | undefined
+  #firstRejected: ProduceEntry | undefined
 
   constructor(
     shared: ProduceServices,
@@ -87,7 +87,7 @@ export class ProduceOperation {
     return this.#pendingCount === 0
   }
 
-  get firstRejected(): ProduceBatch | undefined {
+  get firstRejected(): ProduceEntry | undefined {
     return this.#firstRejected
   }
 
@@ -199,7 +199,7 @@ export class ProduceOperation {
     return isChecked ? this.#shared.services.cluster.inSyncCount(partition) : 1
   }
 
-  #reject(batch: ProduceBatch, error: ErrorCode, message: string | null = null): void {
+  #reject(batch: ProduceEntry, error: ErrorCode, message: string | null = null): void {
     batch.fail(error, message)
     this.#firstRejected ??= batch
     if (
@@ -238,4 +238,4 @@ export class ProduceOperation {
   }
 }
 
-const batchesOf = (topic: ProduceTopic): readonly ProduceBatch[] => topic.partitionResponses
+const batchesOf = (topic: ProduceTopic): readonly ProduceEntry[] => topic.partitionResponses

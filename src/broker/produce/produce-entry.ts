@@ -19,7 +19,7 @@ type PartitionData = TopicData['partitionData'][number]
 export interface ProduceTopic {
   readonly name: string
   readonly topicId: string
-  readonly partitionResponses: readonly ProduceBatch[]
+  readonly partitionResponses: readonly ProduceEntry[]
 }
 
 interface RecordError {
@@ -30,7 +30,7 @@ interface RecordError {
 const ADMIN_CLIENT_ID = '__admin_client'
 const NO_RECORD_ERRORS: readonly RecordError[] = []
 
-export class ProduceBatch {
+export class ProduceEntry {
   readonly topic: string
   readonly topicId: string
   readonly index: number
@@ -79,7 +79,7 @@ export class ProduceBatch {
 }
 
 export function produceTopicOf(topic: TopicData): ProduceTopic {
-  const partitionResponses = topic.partitionData.map((data) => new ProduceBatch(topic, data))
+  const partitionResponses = topic.partitionData.map((data) => new ProduceEntry(topic, data))
   return { name: topic.name, topicId: topic.topicId, partitionResponses }
 }
 
