@@ -408,10 +408,10 @@ tests:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
         eval_time: 15m
         exp_samples:
-          - { labels: '{alertname="ChronikLinkDown", job="down"}', value: 1 }
-          - { labels: '{alertname="ChronikLinkBehind", job="slow"}', value: 1 }
-          - { labels: '{alertname="ChronikLinkIncomplete", job="topics"}', value: 1 }
-          - { labels: '{alertname="ChronikLinkIncomplete", job="acls"}', value: 1 }
+          - { labels: '{alertname="ChronikClusterLinkDown", job="down"}', value: 1 }
+          - { labels: '{alertname="ChronikClusterLinkBehind", job="slow"}', value: 1 }
+          - { labels: '{alertname="ChronikClusterLinkIncomplete", job="topics"}', value: 1 }
+          - { labels: '{alertname="ChronikClusterLinkIncomplete", job="acls"}', value: 1 }
 
   - name: descriptors, memory, restarts
     interval: 1m

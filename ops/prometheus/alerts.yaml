@@ -229,7 +229,7 @@ groups:
             If the cluster were lost now, the records that it acknowledged during that time would be lost too.
           runbook: docs/alerts.md#chronikbackupbehind
 
-      - alert: ChronikLinkDown
+      - alert: ChronikClusterLinkDown
         expr: count by (job) (chronik_link_up == 0)
         for: 5m
         labels: { severity: critical }
@@ -237,9 +237,9 @@ groups:
           summary: "{{ $labels.job }}: {{ $value }} linked topics are not being copied"
           description: >-
             The link process is down, or partitions have stopped.
-          runbook: docs/alerts.md#chroniklinkdown
+          runbook: docs/alerts.md#chronikclusterlinkdown
 
-      - alert: ChronikLinkBehind
+      - alert: ChronikClusterLinkBehind
         expr: max by (job) (chronik_link_lag_seconds and chronik_link_up == 1) > 60
         for: 10m
         labels: { severity: warning }
@@ -247,9 +247,9 @@ groups:
           summary: "{{ $labels.job }}: the link lags by {{ $value | humanizeDuration }}"
           description: >-
             A failover would lose the records that the source acknowledged during that time.
-          runbook: docs/alerts.md#chroniklinkbehind
+          runbook: docs/alerts.md#chronikclusterlinkbehind
 
-      - alert: ChronikLinkIncomplete
+      - alert: ChronikClusterLinkIncomplete
         expr: chronik_link_skipped_topics > 0 or chronik_link_metadata_failing > 0
         for: 10m
         labels: { severity: warning }
@@ -257,7 +257,7 @@ groups:
           summary: "{{ $labels.instance }}: the link leaves out topics or metadata"
           description: >-
             They would be missing or out of date after a failover.
-          runbook: docs/alerts.md#chroniklinkincomplete
+          runbook: docs/alerts.md#chronikclusterlinkincomplete
 
       - alert: ChronikBucketNotCleaned
         expr: sum without (shard) (increase(chronik_remote_delete_errors_total[1h])) > 0

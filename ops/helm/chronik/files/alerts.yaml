@@ -29,7 +29,7 @@ groups:
           runbook: docs/alerts.md#chronikquorumlost
 
       - alert: ChronikPartitionsOffline
-        expr: chronik_partitions_offline > 0
+        expr: sum without (shard) (chronik_partitions_offline) > 0
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -39,7 +39,7 @@ groups:
           runbook: docs/alerts.md#chronikpartitionsoffline
 
       - alert: ChronikUnderMinIsr
-        expr: chronik_partitions_under_min_isr > 0
+        expr: sum without (shard) (chronik_partitions_under_min_isr) > 0
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -69,8 +69,17 @@ groups:
             majority.
           runbook: docs/alerts.md#chroniknodedown
 
+      - alert: ChronikShardDown
+        expr: count without (shard) (chronik_shard_up == 0)
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: {{ $value }} shards are down"
+          description: Shards of the machine hang or fail to start; /readyz and the log give the reason.
+          runbook: docs/alerts.md#chroniksharddown
+
       - alert: ChronikNodeNotReady
-        expr: chronik_ready == 0
+        expr: min without (shard) (chronik_ready) == 0
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -79,7 +88,7 @@ groups:
           runbook: docs/alerts.md#chroniknodenotready
 
       - alert: ChronikLinkDown
-        expr: chronik_peer_up == 0 unless on (job) up == 0
+        expr: min without (shard) (chronik_peer_up) == 0 unless on (job) up == 0 unless on (job) chronik_shard_up == 0
         for: 2m
         labels: { severity: warning }
         annotations:
@@ -118,7 +127,7 @@ groups:
   - name: chronik-disk
     rules:
       - alert: ChronikDiskFull
-        expr: chronik_storage_full == 1
+        expr: max without (shard) (chronik_storage_full) == 1
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }}: the disk is full"
@@ -126,7 +135,7 @@ groups:
           runbook: docs/alerts.md#chronikdiskfull
 
       - alert: ChronikDiskNearlyFull
-        expr: chronik_disk_free_bytes / chronik_disk_size_bytes < 0.1
+        expr: min without (shard) (chronik_disk_free_bytes / chronik_disk_size_bytes) < 0.1
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -136,8 +145,8 @@ groups:
 
       - alert: ChronikDiskFilling
         expr: >-
-          predict_linear(chronik_disk_free_bytes[6h], 24 * 3600) < 0
-          and chronik_disk_free_bytes / chronik_disk_size_bytes < 0.5
+          min without (shard) (predict_linear(chronik_disk_free_bytes[6h], 24 * 3600)) < 0
+          and min without (shard) (chronik_disk_free_bytes / chronik_disk_size_bytes) < 0.5
         for: 30m
         labels: { severity: warning }
         annotations:
@@ -157,7 +166,7 @@ groups:
           runbook: docs/alerts.md#chronikslowsync
 
       - alert: ChronikDiskStalled
-        expr: chronik_journal_unsynced_seconds > 5
+        expr: max without (shard) (chronik_journal_unsynced_seconds) > 5
         for: 15s
         labels: { severity: critical }
         annotations:
@@ -166,7 +175,7 @@ groups:
           runbook: docs/alerts.md#chronikslowsync
 
       - alert: ChronikDamagedLogs
-        expr: chronik_damaged_logs > 0
+        expr: sum without (shard) (chronik_damaged_logs) > 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }}: {{ $value }} logs have corrupt data"
@@ -176,7 +185,7 @@ groups:
           runbook: docs/alerts.md#chronikdamagedlogs
 
       - alert: ChronikSuspectReplicas
-        expr: chronik_suspect_replicas > 0
+        expr: sum without (shard) (chronik_suspect_replicas) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -189,7 +198,7 @@ groups:
   - name: chronik-bucket
     rules:
       - alert: ChronikCopyStalled
-        expr: chronik_remote_copy_stalled_seconds > 1800
+        expr: max without (shard) (chronik_remote_copy_stalled_seconds) > 1800
         for: 1m
         labels: { severity: warning }
         annotations:
@@ -200,7 +209,7 @@ groups:
           runbook: docs/alerts.md#chronikcopystalled
 
       - alert: ChronikBucketFenced
-        expr: chronik_remote_fenced > 0
+        expr: max without (shard) (chronik_remote_fenced) > 0
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -220,7 +229,7 @@ groups:
             If the cluster were lost now, the records that it acknowledged during that time would be lost too.
           runbook: docs/alerts.md#chronikbackupbehind
 
-      - alert: ChronikLinkDown
+      - alert: ChronikClusterLinkDown
         expr: count by (job) (chronik_link_up == 0)
         for: 5m
         labels: { severity: critical }
@@ -228,9 +237,9 @@ groups:
           summary: "{{ $labels.job }}: {{ $value }} linked topics are not being copied"
           description: >-
             The link process is down, or partitions have stopped.
-          runbook: docs/alerts.md#chroniklinkdown
+          runbook: docs/alerts.md#chronikclusterlinkdown
 
-      - alert: ChronikLinkBehind
+      - alert: ChronikClusterLinkBehind
         expr: max by (job) (chronik_link_lag_seconds and chronik_link_up == 1) > 60
         for: 10m
         labels: { severity: warning }
@@ -238,9 +247,9 @@ groups:
           summary: "{{ $labels.job }}: the link lags by {{ $value | humanizeDuration }}"
           description: >-
             A failover would lose the records that the source acknowledged during that time.
-          runbook: docs/alerts.md#chroniklinkbehind
+          runbook: docs/alerts.md#chronikclusterlinkbehind
 
-      - alert: ChronikLinkIncomplete
+      - alert: ChronikClusterLinkIncomplete
         expr: chronik_link_skipped_topics > 0 or chronik_link_metadata_failing > 0
         for: 10m
         labels: { severity: warning }
@@ -248,10 +257,10 @@ groups:
           summary: "{{ $labels.instance }}: the link leaves out topics or metadata"
           description: >-
             They would be missing or out of date after a failover.
-          runbook: docs/alerts.md#chroniklinkincomplete
+          runbook: docs/alerts.md#chronikclusterlinkincomplete
 
       - alert: ChronikBucketNotCleaned
-        expr: increase(chronik_remote_delete_errors_total[1h]) > 0
+        expr: sum without (shard) (increase(chronik_remote_delete_errors_total[1h])) > 0
         for: 3h
         labels: { severity: warning }
         annotations:
@@ -350,7 +359,7 @@ groups:
           runbook: docs/alerts.md#chronikconnectionsrefused
 
       - alert: ChronikCertificateExpires
-        expr: chronik_certificate_left_seconds < 14 * 86400
+        expr: min without (shard) (chronik_certificate_left_seconds) < 14 * 86400
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -362,7 +371,10 @@ groups:
   - name: chronik-process
     rules:
       - alert: ChronikEventLoopStalled
-        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(chronik_event_loop_delay_seconds_bucket[5m]))) > 0.1
+        expr: >-
+          max without (shard) (
+            histogram_quantile(0.99, sum by (job, instance, shard, le) (rate(chronik_event_loop_delay_seconds_bucket[5m])))
+          ) > 0.1
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -373,7 +385,7 @@ groups:
           runbook: docs/alerts.md#chronikeventloopstalled
 
       - alert: ChronikDescriptorsLow
-        expr: process_open_fds{job=~"chronik.*"} / process_max_fds > 0.8
+        expr: max without (shard) (process_open_fds{job=~"chronik.*"} / process_max_fds) > 0.8
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -382,7 +394,7 @@ groups:
           runbook: docs/alerts.md#chronikdescriptorslow
 
       - alert: ChronikMemoryHigh
-        expr: process_resident_memory_bytes{job=~"chronik.*"} > 2 * 1024 * 1024 * 1024
+        expr: max without (shard) (process_resident_memory_bytes{job=~"chronik.*"}) > 2 * 1024 * 1024 * 1024
         for: 15m
         labels: { severity: warning }
         annotations:
@@ -391,7 +403,7 @@ groups:
           runbook: docs/alerts.md#chronikmemoryhigh
 
       - alert: ChronikRestarting
-        expr: changes(process_start_time_seconds{job=~"chronik.*"}[30m]) > 2
+        expr: max without (shard) (changes(process_start_time_seconds{job=~"chronik.*"}[30m])) > 2
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} was started {{ $value }} times in half an hour"
