@@ -36,6 +36,8 @@ export interface FetchedPlace {
   readonly isOther: boolean
   /** With `isOther`: the logs differ from this offset on, at the latest. */
   readonly divergesAt?: number
+  /** The broker has checked the topic id. */
+  readonly isById?: boolean
   /** Batches as they came; the last one may be cut. */
   readonly bytes: Uint8Array
 }
@@ -202,6 +204,7 @@ function fetchedOf(
         logStart: more.logStartOffset,
         isOther: more.divergingEpoch.endOffset >= 0,
         divergesAt: more.divergingEpoch.endOffset,
+        isById: topic === '',
         bytes: records ?? new Uint8Array(0),
       })
     }

@@ -6,7 +6,7 @@ import type { BucketLeaseChange } from '../base/bucket-lease.ts'
 import type { TierChange } from '../base/tier-state.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { RequestOf } from '../protocol/message.ts'
-import type { alterLinks } from '../protocol/messages/link.ts'
+import type { alterLinksApi } from '../protocol/messages/link.ts'
 import type { AccessRule, AccessRuleFilter } from '../security/access-rule.ts'
 import type { DelegationToken } from '../security/delegation-token.ts'
 import type { Principal } from '../security/principal.ts'
@@ -34,7 +34,7 @@ export const isUndecided = ({ errorCode }: CommandResult): boolean =>
   errorCode === ErrorCode.KAFKA_STORAGE_ERROR ||
   errorCode === ErrorCode.REQUEST_TIMED_OUT
 
-export type LinkChange = RequestOf<typeof alterLinks>['changes'][number]
+export type LinkChange = RequestOf<typeof alterLinksApi>['changes'][number]
 
 export interface ConfigText {
   readonly name: string

@@ -7,7 +7,7 @@ import { isTransient } from '../client/client-error.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import { OffsetCopier } from './copy/offset-copier.ts'
 import { RecordCopier } from './copy/record-copier.ts'
-import { StateWriter } from './copy/state-writer.ts'
+import { LinkStateWriter } from './copy/state-writer.ts'
 import { type DiscoveryOptions, TopicDiscovery } from './copy/topic-discovery.ts'
 import type { LinkProgress } from './link-types.ts'
 
@@ -22,7 +22,7 @@ const LOG_INTERVAL_MS = 60_000
 
 export class LinkRun {
   readonly copier: RecordCopier
-  readonly writer: StateWriter
+  readonly writer: LinkStateWriter
   readonly offsets: OffsetCopier
   readonly #options: DiscoveryOptions
   readonly #discovery: TopicDiscovery
@@ -43,7 +43,7 @@ export class LinkRun {
       },
       failed: this.#end.reject,
     })
-    this.writer = new StateWriter(destination, this.copier)
+    this.writer = new LinkStateWriter(destination, this.copier)
     this.offsets = new OffsetCopier(options)
     this.#discovery = new TopicDiscovery(options, this.copier, this.writer)
   }

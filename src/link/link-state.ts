@@ -27,12 +27,12 @@ export function describeLinks(
   { includePartitions = true } = {},
 ): Promise<LinkedTopic[]> {
   return atController(destination, true, async (connection) => {
-    if (connection.versionOf(messages.describeLinks) === undefined) {
+    if (connection.versionOf(messages.describeLinksApi) === undefined) {
       throw new LinkError(
         'the destination does not support cluster links: it must be a Chronik cluster whose nodes are all upgraded',
       )
     }
-    const { errorCode, topics } = await connection.request(messages.describeLinks, () => ({
+    const { errorCode, topics } = await connection.request(messages.describeLinksApi, () => ({
       includePartitions,
     }))
     throwIfError(errorCode, 'linked topics')
@@ -53,7 +53,7 @@ export async function alterLinks(
   const refusals = new Map<string, KafkaError>()
   for (let pending of inRequests(changes)) {
     await atController(destination, true, async (connection) => {
-      const { results } = await connection.request(messages.alterLinks, () => ({
+      const { results } = await connection.request(messages.alterLinksApi, () => ({
         changes: pending,
       }))
       let undecided: KafkaError | undefined

@@ -152,14 +152,14 @@ export class LinkedLog {
     if (records === null || end > at) return undefined
     const problem = copiedBatchesProblem(records, at)
     if (problem !== undefined) return linkedFailure(ErrorCode.INVALID_RECORD, problem)
-    return this.#appendBytes(this.withMissedMarkers(records, logStart))
+    return this.#appendBytes(this.#withMissedMarkers(records, logStart))
   }
 
   /**
    * Offsets that the source deleted before they were copied may have held the markers of transactions that are open here, and those would
    * hold back the last stable offset for ever. They are aborted inside the gap, which the log start is about to pass.
    */
-  withMissedMarkers(records: Uint8Array, logStart: number): Uint8Array {
+  #withMissedMarkers(records: Uint8Array, logStart: number): Uint8Array {
     const { logEnd, role } = this.#options.log
     const gapEnd = nextOffsetAt(records, 0)
     if (!isFillerAt(records, 0) || gapEnd > logStart) return records

@@ -23,14 +23,17 @@ export interface Sendable extends TopicPartition {
   cut(bytesMax: number): CutBatches
 }
 
-export type Sent<P> = readonly (readonly [P, CutBatches])[]
+export type CutWrites<P> = readonly (readonly [P, CutBatches])[]
 
 export interface SenderHost<P, Result> {
   readonly cluster: Cluster
   /** The approximate size of one write. */
   readonly partitionBytes: number
   /** The results in the order of `sent`. */
-  request(connection: BrokerConnection, sent: Sent<P>): Promise<readonly (Result | undefined)[]>
+  request(
+    connection: BrokerConnection,
+    sent: CutWrites<P>,
+  ): Promise<readonly (Result | undefined)[]>
   /** `result` is undefined if the request failed. False: retry after a pause and a metadata refresh. */
   settle(partition: P, cut: CutBatches, result: Result | undefined): boolean
   /** A node does not know the partition's topic, perhaps not yet. */
@@ -135,7 +138,7 @@ export class RecordSender<P extends Sendable, Result> {
     if (leaderless.size > 0) this.#look([...leaderless])
   }
 
-  async #send(node: NodeInfo, sent: Sent<P>): Promise<void> {
+  async #send(node: NodeInfo, sent: CutWrites<P>): Promise<void> {
     const { cluster } = this.#host
     const lanes = this.#lanesOf(node)
     const lane = lanes.free.pop()!
@@ -171,7 +174,7 @@ export class RecordSender<P extends Sendable, Result> {
   async #request(
     node: NodeInfo,
     lane: RequestLane,
-    sent: Sent<P>,
+    sent: CutWrites<P>,
   ): Promise<readonly (Result | undefined)[]> {
     const { cluster } = this.#host
     const { promise: moved, reject } = Promise.withResolvers<never>()

@@ -9,7 +9,7 @@ import type { ResponseOf } from '../protocol/message.ts'
 import { produce } from '../protocol/messages/produce.ts'
 import type { CutBatches } from './batch-cut.ts'
 import type { FilledPartition } from './filled-partition.ts'
-import { RecordSender, type Sent } from './record-sender.ts'
+import { RecordSender, type CutWrites } from './record-sender.ts'
 
 const PARTITION_BYTES = 1024 * 1024
 /** Later versions name topics by id only. */
@@ -70,7 +70,7 @@ export class RestoreSender {
 
   async #request(
     connection: BrokerConnection,
-    sent: Sent<FilledPartition>,
+    sent: CutWrites<FilledPartition>,
   ): Promise<(Result | undefined)[]> {
     const places = sent.map(([{ topic, partition }, cut]) => ({ topic, partition, cut }))
     const topicData = byTopic(places).map(([name, list]) => ({

@@ -2,9 +2,9 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import {
-  alterLinks,
+  alterLinksApi,
   commitLinkedOffsets,
-  describeLinks,
+  describeLinksApi,
   writeLinked,
 } from '../../protocol/messages/link.ts'
 import { AclOperation } from '../../security/rights.ts'
@@ -22,10 +22,10 @@ export function linkApis(services: Services): readonly ServedApi[] {
     async () => (await services.controller.catchUp()).errorCode === ErrorCode.NONE,
   )
   return [
-    served(describeLinks, describeLinksHandler(services, catchUp), {
+    served(describeLinksApi, describeLinksHandler(services, catchUp), {
       request: AclOperation.describe,
     }),
-    served(alterLinks, alterLinksHandler(services), alter),
+    served(alterLinksApi, alterLinksHandler(services), alter),
     served(writeLinked, writeLinkedHandler(services, catchUp), alter),
     served(commitLinkedOffsets, new CommitLinkedOffsetsHandler(services, catchUp), alter),
   ]

@@ -41,7 +41,8 @@ export class PartitionCopy implements Followed, Sendable {
   #logStart = 0
   readonly #before: PartitionLink
   #stopped: string | null
-  #mayLackTombstones: boolean
+  /** The longest lag at which the source had compacted unread records. */
+  #compactedLagMs = -1
   /** High watermarks that the copy has not reached, with the times at which they were current. */
   #goals: { readonly offset: number; readonly atMs: number }[] = []
   #failingSinceMs: number | undefined
@@ -54,9 +55,8 @@ export class PartitionCopy implements Followed, Sendable {
     this.name = `${this.topic}-${this.partition}`
     this.#before = before
     this.#stopped = isStoppedForGood(before) ? before.stopped : null
-    this.#mayLackTombstones = before.mayLackTombstones
     this.queue = new WriteQueue(before.end, before)
-    this.cursor = new SourceCursor(this.queue)
+    this.cursor = new SourceCursor(this.queue, this.topicId)
   }
 
   get isStopped(): boolean {
@@ -83,13 +83,14 @@ export class PartitionCopy implements Followed, Sendable {
       ...{ index: this.partition, end, stopped, epochs, anchor },
       sourceEnd: isKnown ? Math.max(end, this.cursor.highWatermark) : this.#before.sourceEnd,
       missed: this.#before.missed + this.cursor.missed,
-      mayLackTombstones: this.#mayLackTombstones,
+      mayLackTombstones:
+        this.#before.mayLackTombstones || this.#compactedLagMs > this.owner.deleteRetentionMs,
     }
   }
 
   open(end: number): void {
     this.queue = new WriteQueue(end, this.#before)
-    this.cursor = new SourceCursor(this.queue)
+    this.cursor = new SourceCursor(this.queue, this.topicId)
     this.isOpen = true
   }
 
@@ -111,7 +112,8 @@ export class PartitionCopy implements Followed, Sendable {
     this.#failingSinceMs = undefined
     const isConfirmed = cursor.take(fetched, nowMs)
     const behindMs = nowMs - Math.max(this.copiedUpToMs, owner.behindSinceMs)
-    this.#mayLackTombstones ||= cursor.compacted > compacted && behindMs > owner.deleteRetentionMs
+    if (cursor.compacted > compacted)
+      this.#compactedLagMs = Math.max(this.#compactedLagMs, behindMs)
     if (isConfirmed && cursor.problem === undefined) this.#confirm(askedMs)
   }
 

@@ -9,7 +9,7 @@ import { QuietLog } from '../../env/quiet-log.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ResponseOf } from '../../protocol/message.ts'
 import { writeLinked } from '../../protocol/messages/link.ts'
-import { RecordSender, type Sent } from '../../restore/record-sender.ts'
+import { RecordSender, type CutWrites } from '../../restore/record-sender.ts'
 import type { LinkOptions } from '../link-types.ts'
 import type { PartitionCopy } from './partition-copy.ts'
 import type { TopicCopy } from './topic-copy.ts'
@@ -162,6 +162,11 @@ export class RecordCopier {
       partition.open(result.end)
       if (!partition.isStopped) this.#follower.add(partition)
     }
+    // Only after the destination has lost metadata can two processes hold one generation.
+    if (result.end > partition.queue.next) {
+      this.drop(partition.owner)
+      return true
+    }
     const before = partition.queue.bytes
     const { bytes, records } = partition.commit(result)
     this.copied.bytes += bytes
@@ -192,7 +197,7 @@ export class RecordCopier {
 
 async function write(
   connection: BrokerConnection,
-  sent: Sent<PartitionCopy>,
+  sent: CutWrites<PartitionCopy>,
 ): Promise<readonly Result[]> {
   const writes = sent.map(([{ owner, partition, sourceLogStart }, { from, parts }]) => ({
     topicId: owner.link.topicId,

@@ -7,7 +7,7 @@ import { isFillerAt } from '../../records/filler.ts'
 import { BadBatchError } from '../../records/read.ts'
 
 /** Consecutive batches of one leader epoch of the source. */
-export interface BatchRun {
+export interface EpochRun {
   readonly epoch: number
   /** Exclusive. */
   readonly to: number
@@ -18,14 +18,14 @@ export interface BatchRun {
 }
 
 export interface ScannedBatches {
-  readonly runs: readonly BatchRun[]
+  readonly runs: readonly EpochRun[]
   /** Why the batch after the runs can't be copied. */
   readonly problem?: string | undefined
 }
 
 /** `end`: everything below it was read before. A truncated last batch is left out. Throws BadBatchError. */
-export function scanBatches(bytes: Uint8Array, end: number): ScannedBatches {
-  const runs: { -readonly [K in keyof BatchRun]: BatchRun[K] }[] = []
+export function scanFetched(bytes: Uint8Array, end: number): ScannedBatches {
+  const runs: { -readonly [K in keyof EpochRun]: EpochRun[K] }[] = []
   let runAt = 0
   for (let at = 0, next = end; at + header.MAGIC_AT < bytes.length;) {
     const offset = header.baseOffsetAt(bytes, at)

@@ -1,16 +1,18 @@
 // The read position in one partition of the source. It fills the write queue for as long as the source's log continues the copy.
 //
 // The leader reports a truncation, because each fetch names the last epoch (KIP-320). A topic that was re-created can't be told by its
-// epochs, and old brokers fetch by name. So after every interruption the cursor first fetches a batch that it has copied, and compares it.
+// epochs, and old brokers fetch by name. So at the start, and with such a broker after every interruption, the cursor first fetches a batch
+// that it has copied, and compares it.
 
 import type { BatchAnchor } from '../../base/topic-link.ts'
 import type { FetchedPlace, FetchPlace } from '../../client/fetch-session.ts'
+import { ZERO_UUID } from '../../protocol/schema.ts'
 import { BATCH_HEADER_BYTES } from '../../records/batch-header.ts'
-import { matchesAnchor, scanBatches } from './source-batches.ts'
+import { matchesAnchor, scanFetched } from './source-batches.ts'
 import type { WriteQueue } from './write-queue.ts'
 
 /** A pause between two responses that counts as an interruption. */
-const PAUSE_MS = 5_000
+const PAUSE_MS = { withTopicId: 5_000, without: 1_000 }
 /** For this long, a leader whose epoch is below the copy's is taken for one that was replaced. */
 const STALE_LEADER_MS = 20_000
 const NO_BYTES = new Uint8Array(0)
@@ -26,6 +28,7 @@ export class SourceCursor {
   highWatermark = -1
   logStart = 0
   readonly #queue: WriteQueue
+  readonly #pauseMs: number
   /** The batch that is being fetched for comparison. */
   #verifying: BatchAnchor | null
   /** The source's log start offset, while that lies beyond the copy. */
@@ -33,7 +36,8 @@ export class SourceCursor {
   #heardMs = Infinity
   #staleSinceMs: number | undefined
 
-  constructor(queue: WriteQueue) {
+  constructor(queue: WriteQueue, topicId: string) {
+    this.#pauseMs = topicId === ZERO_UUID ? PAUSE_MS.without : PAUSE_MS.withTopicId
     this.#queue = queue
     this.#verifying = queue.anchor
   }
@@ -50,7 +54,7 @@ export class SourceCursor {
 
   /** A fetch returned no news. True if that confirms `highWatermark` and `logStart` as those of the copied log. */
   idle(nowMs: number): boolean {
-    if (nowMs - this.#heardMs <= PAUSE_MS) this.#heardMs = nowMs
+    if (nowMs - this.#heardMs <= this.#pauseMs) this.#heardMs = nowMs
     return this.#verifying === null && this.#skipTo === undefined && this.highWatermark >= 0
   }
 
@@ -58,7 +62,7 @@ export class SourceCursor {
   take(fetched: FetchedPlace, nowMs: number): boolean {
     if (fetched.isOther) {
       const from = Math.min(fetched.divergesAt ?? Infinity, this.#queue.next)
-      this.diverge(
+      this.#diverge(
         `the source has lost or replaced records that were copied, from offset ${from} or earlier up to offset ${this.#queue.next - 1}`,
       )
       return false
@@ -66,11 +70,12 @@ export class SourceCursor {
     this.highWatermark = fetched.highWatermark
     this.logStart = fetched.logStart
     if (this.#verifying !== null) {
-      this.verify(fetched, this.#verifying)
+      this.#verify(fetched, this.#verifying)
       return false
     }
     if (
-      nowMs - this.#heardMs > PAUSE_MS &&
+      fetched.isById !== true &&
+      nowMs - this.#heardMs > this.#pauseMs &&
       (this.#queue.anchor?.offset ?? -1) >= fetched.logStart
     ) {
       this.#verifying = this.#queue.anchor
@@ -93,24 +98,24 @@ export class SourceCursor {
       this.#endVerification()
       if (leader.logStart > next) this.#skipTo = leader.logStart
     } else if (this.#skipTo === undefined) {
-      this.diverge(
+      this.#diverge(
         `the source's log no longer reaches offset ${next}, where the copy ends: it was truncated, or the topic was re-created`,
       )
     } else this.#skipTo = undefined
     return true
   }
 
-  diverge(problem: string): void {
+  #diverge(problem: string): void {
     this.problem = problem
   }
 
-  verify({ bytes, highWatermark }: FetchedPlace, anchor: BatchAnchor): void {
+  #verify({ bytes, highWatermark }: FetchedPlace, anchor: BatchAnchor): void {
     if (bytes.length < BATCH_HEADER_BYTES) {
       // Otherwise the response had no room for this partition. A log that is too short fails the next fetch.
       if (highWatermark <= anchor.offset) this.#endVerification()
     } else if (matchesAnchor(bytes, anchor)) this.#endVerification()
     else {
-      this.diverge(
+      this.#diverge(
         `the source has other records at offset ${anchor.offset} than the copy: it lost records, or the topic was re-created`,
       )
     }
@@ -131,7 +136,7 @@ export class SourceCursor {
       this.#skipTo = undefined
       return false
     }
-    const { runs, problem } = scanBatches(bytes, next)
+    const { runs, problem } = scanFetched(bytes, next)
     this.problem = problem
     for (const run of runs) queue.push(run)
     // A log start may lie inside a batch, so it ends the gap only if the log is empty.

@@ -14,7 +14,7 @@ const INTERVAL_MS_MIN = 1_000
 const INTERVAL_MS_PER_PARTITION = 3
 const LEASE_GRACE_MS = 10_000
 
-export class StateWriter {
+export class LinkStateWriter {
   readonly #destination: Cluster
   readonly #copier: RecordCopier
   /** As JSON: what the destination is known to hold. */

@@ -36,7 +36,8 @@ export class TopicCopy {
   }
 
   get deleteRetentionMs(): number {
-    return Number(this.plan?.configs['delete.retention.ms'] ?? DELETE_RETENTION_MS)
+    if (this.plan === undefined) return Infinity
+    return Number(this.plan.configs['delete.retention.ms'] ?? DELETE_RETENTION_MS)
   }
 
   /** The lag of the slowest partition that has not stopped; -1: this process has not caught up yet. */

@@ -16,7 +16,7 @@ import {
   TOPIC_MISSING,
   TOPIC_RECREATED,
 } from './source-topics.ts'
-import type { StateWriter } from './state-writer.ts'
+import type { LinkStateWriter } from './state-writer.ts'
 import { TopicClaims } from './topic-claims.ts'
 import { TopicCopy } from './topic-copy.ts'
 
@@ -40,13 +40,13 @@ export class TopicDiscovery {
   readonly promoted = new Set<string>()
   readonly #options: DiscoveryOptions
   readonly #copier: RecordCopier
-  readonly #writer: StateWriter
+  readonly #writer: LinkStateWriter
   readonly #claims: TopicClaims
   readonly #goneRounds = new WeakMap<TopicCopy, number>()
   #clusterId: string | undefined
   #plannedMs = -Infinity
 
-  constructor(options: DiscoveryOptions, copier: RecordCopier, writer: StateWriter) {
+  constructor(options: DiscoveryOptions, copier: RecordCopier, writer: LinkStateWriter) {
     this.#options = options
     this.#copier = copier
     this.#writer = writer
@@ -60,7 +60,7 @@ export class TopicDiscovery {
     for (const name of this.problems.keys())
       if (!source.topics.has(name)) this.problems.delete(name)
     for (const topic of this.#copier.topics.values())
-      this.checkIdentity(topic, source.topics.get(topic.link.name))
+      this.#checkIdentity(topic, source.topics.get(topic.link.name))
     const planned = await this.#plan(source, links)
     const added = planned.filter(([{ name }]) => !links.has(name))
     if (added.length > 0) {
@@ -71,7 +71,7 @@ export class TopicDiscovery {
     await this.#update(planned)
   }
 
-  checkIdentity(topic: TopicCopy, info: TopicInfo | undefined): void {
+  #checkIdentity(topic: TopicCopy, info: TopicInfo | undefined): void {
     const isSame = info?.topicId === topic.sourceTopicId
     const rounds = isSame ? 0 : 1 + (this.#goneRounds.get(topic) ?? 0)
     this.#goneRounds.set(topic, rounds)

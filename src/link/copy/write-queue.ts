@@ -10,9 +10,9 @@ import {
   type SourceEpoch,
 } from '../../base/topic-link.ts'
 import { BatchCut, type CutBatches, type ReadPiece } from '../../restore/batch-cut.ts'
-import type { BatchRun } from './source-batches.ts'
+import type { EpochRun } from './source-batches.ts'
 
-interface Queued extends ReadPiece, Pick<BatchRun, 'records' | 'anchor'> {
+interface Queued extends ReadPiece, Pick<EpochRun, 'records' | 'anchor'> {
   readonly epoch: SourceEpoch
 }
 
@@ -80,7 +80,7 @@ export class WriteQueue {
     this.#stored = epochs
   }
 
-  push({ epoch, to, bytes, records, anchor }: BatchRun): void {
+  push({ epoch, to, bytes, records, anchor }: EpochRun): void {
     // The gap before a batch counts to the batch's epoch, which ends after the gap.
     if (this.#epochs.at(-1)?.epoch !== epoch) this.#epochs.push({ epoch, startOffset: this.next })
     // Small runs of a partition that can't be written would each keep a whole response in memory.

@@ -2,6 +2,9 @@
 
 import { allCommitted, type CommittedOfGroup, UNSTABLE_OFFSET } from '../../client/all-offsets.ts'
 import { sleepBy } from '../../client/client-env.ts'
+import { KafkaError } from '../../client/client-error.ts'
+import { Coordinator } from '../../client/coordinator.ts'
+import { describeGroupsAt } from '../../client/group-descriptions.ts'
 import { findOffsets, type FoundOffset, keyOf } from '../../client/partition-offsets.ts'
 import { retrying } from '../../client/retrying.ts'
 import { STOPPED_ADVICE } from '../copy/partition-copy.ts'
@@ -45,7 +48,8 @@ export class SourceWatch {
     for (let before = await this.sample(); ;) {
       await sleepBy(timers, quietMs)
       const after = await this.sample()
-      const obstacles = this.compare(before, after)
+      const changes = this.compare(before, after)
+      const obstacles = changes.length > 0 ? changes : await this.#unfinishedReaders(after)
       if (obstacles.length === 0) return after
       if (clock.monotonicMs() >= deadlineMs) throw new PromotionRefused(obstacles)
       onWaiting?.(obstacles)
@@ -107,6 +111,37 @@ export class SourceWatch {
       }
     }
     return obstacles
+  }
+
+  /** A member may commit less often than the source is sampled, and its group would then repeat records here. */
+  async #unfinishedReaders(sample: SourceSample): Promise<Obstacle[]> {
+    const ends = new Map(sample.ends.map((end) => [keyOf(end), end.offset]))
+    const behind = offsetsOf(sample).filter((one) => one.offset < (ends.get(keyOf(one)) ?? 0))
+    const byGroup = Array.from(
+      Map.groupBy(behind, ({ group }) => group),
+      async ([group, places]) => {
+        const assigned = await this.#assignedIn(group)
+        const message = `group ${group} is still reading in the source: stop its members`
+        return places
+          .filter((place) => assigned.has(keyOf(place)))
+          .map(({ topic, partition }) => ({ kind: 'consumed' as const, topic, partition, message }))
+      },
+    )
+    return (await Promise.all(byGroup)).flat()
+  }
+
+  /** By `keyOf`. Empty for a group that is gone, or of a type that the client can't describe. */
+  #assignedIn(group: string): Promise<Set<string>> {
+    const { source } = this.#options
+    return new Coordinator(source, group).call(
+      { timeoutMs: source.requestTimeoutMs },
+      async (connection) => {
+        const found = (await describeGroupsAt(connection, [group])).get(group)
+        if (found instanceof KafkaError && found.error !== 'GROUP_ID_NOT_FOUND') throw found
+        const members = found === undefined || found instanceof KafkaError ? [] : found.members
+        return new Set(members.flatMap(({ assignment }) => assignment.map(keyOf)))
+      },
+    )
   }
 
   async #partitions(): Promise<{ topic: string; partition: number; at: 'end' }[]> {

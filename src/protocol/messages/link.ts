@@ -49,7 +49,7 @@ export const TOPIC_LINK_FIELDS = [
 const THROTTLE = field('throttleTimeMs', int32, { default: 0 })
 const ERROR = [field('errorCode', int16), field('errorMessage', nullable(string))] as const
 
-export const describeLinks = api({
+export const describeLinksApi = api({
   name: 'DescribeLinks',
   versions: [0, 0],
   request: struct([field('includePartitions', bool)]),
@@ -95,7 +95,7 @@ const linkChange = struct([
   field('partitions', array(partitionLink)),
 ])
 
-export const alterLinks = api({
+export const alterLinksApi = api({
   name: 'AlterLinks',
   versions: [0, 0],
   request: struct([field('changes', array(linkChange))]),

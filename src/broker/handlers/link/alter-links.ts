@@ -3,7 +3,7 @@
 import type { LinkChange } from '../../../controller/commands.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
-import { type alterLinks, LinkAction } from '../../../protocol/messages/link.ts'
+import { type alterLinksApi, LinkAction } from '../../../protocol/messages/link.ts'
 import { allowsOnCluster, quietly } from '../../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
@@ -11,8 +11,8 @@ import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
 import { logChange } from '../log-change.ts'
 
-type Request = RequestOf<typeof alterLinks>
-type Response = ResponseInputOf<typeof alterLinks>
+type Request = RequestOf<typeof alterLinksApi>
+type Response = ResponseInputOf<typeof alterLinksApi>
 
 const AUDITED = [
   [LinkAction.create, 'linkedTopicsCreated'],

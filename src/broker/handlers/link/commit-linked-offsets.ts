@@ -39,7 +39,7 @@ export class CommitLinkedOffsetsHandler implements ApiHandler<Request, Response>
       return this.failed(request, ErrorCode.INVALID_GROUP_ID)
     // Stale metadata would let a fenced link overwrite its successor's offsets.
     if (!(await this.#catchUp())) return this.failed(request, ErrorCode.REQUEST_TIMED_OUT)
-    const errors = new Map<Asked, number>(offsets.map((one) => [one, this.check(context, one)]))
+    const errors = new Map<Asked, number>(offsets.map((one) => [one, this.#check(context, one)]))
     const valid = offsets.filter((one) => errors.get(one) === ErrorCode.NONE)
     if (valid.length > 0) {
       const outcomes = await (isShareGroup
@@ -54,7 +54,7 @@ export class CommitLinkedOffsetsHandler implements ApiHandler<Request, Response>
     return { results: offsets.map(() => ({ errorCode })) }
   }
 
-  check(context: RequestContext, { topicId, partition, generation, offset }: Asked): ErrorCode {
+  #check(context: RequestContext, { topicId, partition, generation, offset }: Asked): ErrorCode {
     const { authorizer, controller } = this.#services
     const topic = controller.image.topicsById.get(topicId)
     if (topic === undefined) return ErrorCode.FENCED_STATE_EPOCH

@@ -2,15 +2,15 @@
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
-import type { describeLinks } from '../../../protocol/messages/link.ts'
+import type { describeLinksApi } from '../../../protocol/messages/link.ts'
 import { quietly } from '../../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
 
-type Request = RequestOf<typeof describeLinks>
-type Response = ResponseInputOf<typeof describeLinks>
+type Request = RequestOf<typeof describeLinksApi>
+type Response = ResponseInputOf<typeof describeLinksApi>
 
 export function describeLinksHandler(
   services: Services,

@@ -1,0 +1,88 @@
+// Responses that only Apache Kafka gives, and the order in which epochs and batches are written.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
+import * as header from '../../records/batch-header.ts'
+import { buildBatch } from '../../records/build.ts'
+import { BadBatchError } from '../../records/read.ts'
+import { SourceCursor } from './source-cursor.ts'
+import { WriteQueue } from './write-queue.ts'
+
+function batchAt(offset: number, epoch = 3): Uint8Array {
+  const record = { key: null, value: null, timestampMs: 1 }
+  const batch = buildBatch([record, record])
+  header.stampBatch(batch, 0, asOffset(offset), asLeaderEpoch(epoch))
+  return batch
+}
+
+/** The copy ends at offset 10, in epoch 3. Epoch 4 was stored, but never written. */
+function resumed() {
+  const epochs = [
+    { epoch: 3, startOffset: 0 },
+    { epoch: 4, startOffset: 10 },
+  ]
+  const queue = new WriteQueue(10, { epochs, anchor: null })
+  const cursor = new SourceCursor(queue, 'id')
+  const take = (batches: Uint8Array[], logStart = 0) => {
+    const place = { topicId: 'id', partition: 0, leaderEpoch: 5, ...cursor.position }
+    cursor.take(
+      {
+        place,
+        errorCode: 0,
+        highWatermark: 99,
+        logStart,
+        isOther: false,
+        bytes: Buffer.concat(batches),
+      },
+      0,
+    )
+  }
+  const written = () => queue.cut(Infinity).parts.map((part) => header.nextOffsetAt(part, 0))
+  return { queue, cursor, take, written }
+}
+
+test('a batch waits until its epoch is stored; a gap is filled, and a truncated batch left out', () => {
+  const { queue, cursor, take, written } = resumed()
+  assert.deepEqual(cursor.position, { offset: 10, lastEpoch: 3 })
+  take([batchAt(10)])
+  assert.deepEqual(written(), [])
+  const reported = queue.epochsToStore
+  take([batchAt(20, 5), batchAt(22, 5).subarray(0, 65)])
+  queue.markStored(reported)
+  assert.deepEqual(written(), [12])
+  queue.markStored(queue.epochsToStore)
+  assert.deepEqual(written(), [12, 20, 22])
+  assert.deepEqual(cursor.position, { offset: 22, lastEpoch: 5 })
+})
+
+test('records that one leader has deleted are read from a leader that still has them', () => {
+  const { cursor, take } = resumed()
+  cursor.outOfRange({ logStart: 30, epoch: 3 }, 0)
+  assert.equal(cursor.position.offset, 30)
+  take([batchAt(30)], 5)
+  assert.deepEqual([cursor.position.offset, cursor.missed], [10, 0])
+})
+
+test('a replaced leader with a shorter log does not stop the partition, but a new one does', () => {
+  const { cursor } = resumed()
+  assert.deepEqual(
+    [cursor.outOfRange({ logStart: 0, epoch: 2 }, 0), cursor.problem],
+    [false, undefined],
+  )
+  cursor.outOfRange({ logStart: 0, epoch: 4 }, 0)
+  assert.match(cursor.problem!, /no longer reaches offset 10/)
+})
+
+test('an old record format, an overlapping batch and a wrong CRC are not copied', () => {
+  for (const [batch, problem] of [
+    [batchAt(10).with(header.MAGIC_AT, 1).subarray(0, 34), /format v1/],
+    [batchAt(9), /diverged/],
+  ] as const) {
+    const { queue, cursor, take } = resumed()
+    take([batch])
+    assert.match(cursor.problem!, problem)
+    assert.equal(queue.next, 10)
+  }
+  assert.throws(() => resumed().take([batchAt(10).with(-1, 1)]), BadBatchError)
+})

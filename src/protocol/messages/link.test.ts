@@ -1,0 +1,20 @@
+// The link's messages as level 14 sends them. Kafka has no classes to compare them with, and a link is upgraded apart from the nodes.
+
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { test } from 'node:test'
+import type { AnyApi } from '../message.ts'
+import { alterLinksApi, commitLinkedOffsets, describeLinksApi, writeLinked } from './link.ts'
+
+const APIS: readonly AnyApi[] = [describeLinksApi, alterLinksApi, writeLinked, commitLinkedOffsets]
+
+test('the link APIs keep their keys and their bytes', () => {
+  const text = readFileSync(new URL('fixtures/link-v0.json', import.meta.url), 'utf8')
+  const fixtures = JSON.parse(text) as Record<string, [base64: string, value: unknown]>
+  for (const api of APIS) {
+    for (const kind of ['request', 'response'] as const) {
+      const [base64, value] = fixtures[`${api.key} ${kind}`]!
+      assert.deepEqual(api[kind].decode(Buffer.from(base64, 'base64'), 0), value)
+    }
+  }
+})
