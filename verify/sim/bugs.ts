@@ -19,6 +19,8 @@ import { WIRE_BUGS } from './bugs-wire.ts'
 import { IDENTITY_BUGS } from './bugs-identity.ts'
 import { GROUP_BUGS } from './groups/bugs.ts'
 import type { GroupKind } from './groups/run.ts'
+import { LINK_BUGS } from './link/bugs.ts'
+import type { LinkConditions } from './link/plan.ts'
 import { MEMBERSHIP_BUGS } from './membership/bugs.ts'
 import type { MoveStep, Scenario } from './membership/plan.ts'
 import type { EnvWrap } from './node.ts'
@@ -42,6 +44,7 @@ export interface Bug {
   readonly builds?: ReleasedVersion
   readonly needs?: Conditions
   readonly operatorNeeds?: OperatorConditions
+  readonly linkNeeds?: LinkConditions
   /** The kind of group that shows it, in the group simulation. */
   readonly group?: GroupKind
   /** The scenario that shows it, in the membership simulation. */
@@ -74,4 +77,5 @@ export const BUGS: readonly Bug[] = [
   ...GROUP_BUGS,
   ...MEMBERSHIP_BUGS,
   ...REGISTRY_BUGS,
+  ...LINK_BUGS,
 ]

@@ -7,7 +7,7 @@
 //                 (default: as the seed draws, mostly one)
 //   --mode M      full (30 virtual seconds, the default), short (5), operators (backup, restore, clone, trim and odd object stores),
 //                 transactions, groups (classic, consumer and share groups), membership (nodes join and leave, partitions move),
-//                 or registry (the schema registry and schema id validation)
+//                 registry (the schema registry and schema id validation), or link (a cluster link, promotion and failover)
 //   --jobs N      processes (default: one per core)
 //   --minutes N   begin no more seeds after so many minutes
 //   --regressions run the seeds that once found something, first
@@ -76,7 +76,8 @@ async function main(): Promise<number> {
   }
   const wanted = values.builds === undefined ? undefined : buildsOf(values.builds)
   // Most planted errors, and nodes by themselves, need none.
-  const isOneBuild = wanted === 'one' || nodes === 1 || mode === 'operators' || mode === 'registry'
+  const isOneBuild =
+    wanted === 'one' || nodes === 1 || ['operators', 'registry', 'link'].includes(mode)
   const needsNone = bug === undefined ? isOneBuild : bug.builds === undefined
   const missing = needsNone ? undefined : whyMissing()
   if (missing !== undefined) {

@@ -87,6 +87,8 @@ export const problemMeanings = {
     "A schema was registered although it is incompatible with the subject's latest one.",
   'invalid-id-stored': "A topic that validates schema ids stored an id that is not its subject's.",
   'valid-id-refused': 'A batch with a registered schema id got an error that is not retriable.',
+  'copy-differs': "A linked topic's records, transactions or group offsets were not the source's.",
+  'divergence-missed': 'A link did not stop a partition whose source was truncated or re-created.',
   'no-progress': 'A client made no progress after the faults had ended.',
   stuck: 'A client, backup or restore did not finish.',
   'not-settled': 'After the faults had ended, a partition had no leader or a lagging replica.',

@@ -1,6 +1,7 @@
 // Runs one seed of whichever simulation its mode names.
 
 import { runGroupSeed } from './groups/run.ts'
+import { runLinkSeed } from './link/run.ts'
 import { runMembershipSeed } from './membership/run.ts'
 import { runOperatorSeed } from './operators/run.ts'
 import { runRegistrySeed } from './registry/run.ts'
@@ -14,6 +15,7 @@ export async function runAnySeed(options: SeedOptions): Promise<SeedResult> {
   if (mode === 'transactions') return runTransactionSeed(options)
   if (mode === 'groups') return runGroupSeed(options)
   if (mode === 'membership') return runMembershipSeed(options)
+  if (mode === 'link') return runLinkSeed(options)
   if (mode === 'registry') return runRegistrySeed(options)
   const result = await runSeed({ ...options, mode })
   const builds = result.builds === undefined ? [] : [`builds: ${result.builds.join(', ')}`]

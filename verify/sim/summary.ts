@@ -6,7 +6,14 @@ import type { Mode } from './plan.ts'
 import type { Problem } from './problems.ts'
 
 /** Each of these is a simulation of its own, in the folder of its name. */
-export const OWN_MODES = ['operators', 'transactions', 'groups', 'membership', 'registry'] as const
+export const OWN_MODES = [
+  'operators',
+  'transactions',
+  'groups',
+  'membership',
+  'registry',
+  'link',
+] as const
 export type OwnMode = (typeof OWN_MODES)[number]
 export type SeedMode = Mode | OwnMode
 
