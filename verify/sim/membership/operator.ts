@@ -3,6 +3,7 @@
 import { asNodeId } from '../../../src/base/brand.ts'
 import { Level } from '../../../src/base/format-level.ts'
 import type { CommandResult } from '../../../src/controller/commands.ts'
+import { isLeaving } from '../../../src/controller/members/member-image.ts'
 import { levelOf, type MetadataImage } from '../../../src/controller/metadata-image.ts'
 import type { MetadataView } from '../../../src/controller/metadata-view.ts'
 import {
@@ -98,9 +99,14 @@ export class Operator {
     await this.insist(`remove node ${nodeId}`, change('leave'))
     if (world.isFaulty && chance.chance(0.2)) {
       await world.sleep(chance.between(0, 300))
-      if (await this.command(`keep node ${nodeId}`, change('stay')))
-        world.count('cancelled removals')
+      const isKept = await this.command(`keep node ${nodeId}`, change('stay'))
+      if (isKept) world.count('cancelled removals')
       await this.insist(`remove node ${nodeId}`, change('leave'))
+      // A cancellation without a response may take effect after the next command, but only once.
+      if (!isKept) {
+        await this.until(`the removal of node ${nodeId}`, () => !isLeaving(this.image, nodeId))
+        if (!node.isRemoved()) await this.insist(`remove node ${nodeId}`, change('leave'))
+      }
     }
     await this.until(`the removal of node ${nodeId}`, node.isRemoved)
     world.count(node.service === 'retired' ? 'removed dead nodes' : 'removed live nodes')
