@@ -371,6 +371,8 @@ export function planStorage(chance: Prng): Plan['storage'] {
     idleWritebackMs: chance.pick([200, 2_000, 10_000]),
     // With a small one memory is used again all the time, and readers go to the disk.
     tailCacheBytes: chance.split('cache').pick([0, 32, 65_536, 65_536]) * KIB,
+    // With the small one, appends often wait for writebacks.
+    dirtyBytesMax: chance.split('tails').pick([64, 65_536, 65_536]) * KIB,
     readAheadBytesMin: 1,
   }
 }
