@@ -94,7 +94,10 @@ test('check, start, verify, promote and failover, with ACLs and schemas', async 
 })
 
 test('what cannot be linked is refused with the reason', async (t) => {
-  const [source, { node, run }] = [await side(t, AUTHORIZER), await side(t, {})]
+  const [source, { node, run }] = [
+    await side(t, AUTHORIZER),
+    await side(t, { 'chronik.partitions.max': '4' }),
+  ]
   const from = `--from ${source.node.bootstrap}`
   await source.run('acl add --user alice --allow read --group g')
   for (const command of [source.run, run]) await command('topic create taken --partitions 1')
@@ -104,6 +107,11 @@ test('what cannot be linked is refused with the reason', async (t) => {
   )
   assert.match(await run(`link start ${from}`, { exit: 1 }), /--skip acls.*no authorizer/)
   await run(`link check ${from} --skip acls --exclude tak*`)
+  for (const topic of ['a', 'b']) await source.run(`topic create ${topic} --partitions 2`)
+  assert.match(
+    await run(`link check ${from} --skip acls --topic a,b`, { exit: 1 }),
+    /all topics together.*chronik\.partitions\.max/,
+  )
   for (const [line, message] of Object.entries({
     start: /name the source cluster/,
     [`start --from ${node.bootstrap}`]: /the same cluster/,

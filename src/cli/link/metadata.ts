@@ -54,10 +54,11 @@ export async function syncPart(
     if (part === 'acls') return await syncAcls(scope, { promoted, dryRun })
     if (part === 'quotas') return await syncQuotas(scope, { promoted, dryRun })
     if (isFinished) return { count: 0, notes: [] }
-    const result = await syncSchemas(world, given, scope, dryRun)
-    // A promotion may have ended IMPORT mode just before this round entered it again.
-    if (!dryRun && (await topicPhases(scope)).isFinished) await releaseRegistry(world, given, scope)
-    return result
+    return await syncSchemas(world, given, scope, dryRun).finally(async () => {
+      // A promotion may have ended IMPORT mode just before this round entered it again.
+      if (!dryRun && (await topicPhases(scope)).isFinished)
+        await releaseRegistry(world, given, scope)
+    })
   } catch (error) {
     if (error instanceof Failure && error.exitCode === 2) throw error
     if (!(error instanceof Error) || !OPERATING_ERRORS.some((type) => error instanceof type))

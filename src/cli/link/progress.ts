@@ -15,17 +15,16 @@ const SAMPLES_MAX = 10
 function summaryOf(progress: LinkProgress, nowMs: number) {
   const { copiedBytes, copiedRecords, groups, promotedTopics } = progress
   const topics = progress.topics.map((link) => linkStatusOf(link, nowMs))
-  const isCopying = topics.some(
-    ({ lagSeconds, state }) => lagSeconds === null && state !== 'stopped',
-  )
+  const running = topics.filter(({ state }) => state !== 'stopped')
+  const isCopying = running.some(({ lagSeconds }) => lagSeconds === null)
   return {
     ...{ topics, copiedBytes, copiedRecords, groups, promotedTopics },
     state: topics.length === 0 ? 'idle' : isCopying ? 'copying' : 'following',
-    lagRecords: sumOf(topics, ({ lagRecords }) => lagRecords),
+    lagRecords: sumOf(running, ({ lagRecords }) => lagRecords),
     lagSeconds: isCopying
       ? null
-      : topics.reduce((most, { lagSeconds }) => Math.max(most, lagSeconds ?? 0), 0),
-    stoppedTopics: topics.filter(({ state }) => state === 'stopped').length,
+      : running.reduce((most, { lagSeconds }) => Math.max(most, lagSeconds ?? 0), 0),
+    stoppedTopics: topics.length - running.length,
     skippedTopics: progress.skippedTopics.size,
   }
 }

@@ -90,18 +90,18 @@ function fetchAt(
   })
 }
 
-const PARTITIONS_AT_ONCE = 8
+const READS_AT_ONCE = 8
 
-/** Maps partitions a few at a time, which hides the round trips and bounds the memory. */
-export async function mapPartitions<P, T>(
-  partitions: readonly P[],
-  read: (partition: P) => Promise<T>,
+/** A few at a time, which hides the round trips and bounds the memory. */
+export async function mapConcurrently<Item, T>(
+  items: readonly Item[],
+  read: (item: Item) => Promise<T>,
 ): Promise<T[]> {
   const results: T[] = []
-  const queue = partitions.entries()
+  const queue = items.entries()
   const work = async (): Promise<void> => {
-    for (const [i, partition] of queue) results[i] = await read(partition)
+    for (const [i, item] of queue) results[i] = await read(item)
   }
-  await Promise.all(Array.from({ length: PARTITIONS_AT_ONCE }, work))
+  await Promise.all(Array.from({ length: READS_AT_ONCE }, work))
   return results
 }

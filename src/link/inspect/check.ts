@@ -18,7 +18,8 @@ import type { TopicPlan } from '../link-types.ts'
 import { readAcls } from '../metadata/acls.ts'
 import type { Clusters, LinkScope } from '../metadata/scope.ts'
 import { TopicPlanner } from '../metadata/topic-planner.ts'
-import { mapPartitions, storedBatches } from './batch-reader.ts'
+import { mapConcurrently, storedBatches } from './batch-reader.ts'
+import { checkCapacity } from './capacity.ts'
 
 export interface Finding {
   /** A problem keeps something from being linked; a warning names what will differ here. */
@@ -87,8 +88,7 @@ export class LinkCheck {
     const sizes = await refusalOr(sizesOf(source, topics.flatMap(availablePartitions)), (why) =>
       this.warn(`the sizes are not known: ${why}`),
     )
-    const checked: CheckedTopic[] = []
-    for (const info of topics) {
+    const checked = await mapConcurrently(topics, async (info): Promise<CheckedTopic> => {
       const { name: topic, partitions } = info
       const plan = plans.get(topic) ?? 'it was deleted just now'
       const fail = (why: string): void => this.problem(why, topic)
@@ -114,14 +114,16 @@ export class LinkCheck {
       const bytes = available
         .map((one) => sizes?.get(keyOf(one))?.diskBytes ?? NaN)
         .reduce((a, b) => a + b, 0)
-      checked.push({
+      return {
         topic,
         partitions: partitions.length,
         records,
         bytes: Number.isNaN(bytes) ? null : bytes,
         configs,
-      })
-    }
+      }
+    })
+    this.findings.sort((a, b) => (a.topic ?? '').localeCompare(b.topic ?? ''))
+    await this.#capacity(checked.filter(({ topic }) => !existing.has(topic)))
     return checked
   }
 
@@ -145,6 +147,13 @@ export class LinkCheck {
 
   warn(message: string, topic: string | null = null): void {
     this.findings.push({ severity: 'warning', topic, message })
+  }
+
+  async #capacity(topics: readonly CheckedTopic[]): Promise<void> {
+    const warning = await refusalOr(checkCapacity(this.#scope.destination, topics), (why) =>
+      this.problem(`this cluster can't take all topics together: ${why}`),
+    )
+    if (warning !== undefined) this.warn(warning)
   }
 
   /** The topics of this cluster. */
@@ -182,7 +191,10 @@ export class LinkCheck {
     const ranges = (await refusalOr(rangesOf(source, partitions), fail)) ?? []
     const filled = ranges.filter(({ start, end }) => start < end)
     await refusalOr(
-      mapPartitions(filled, (one) => storedBatches(source, one, one.start, 1).next()),
+      mapConcurrently(
+        filled,
+        async (one) => void (await storedBatches(source, one, one.start, 1).next()),
+      ),
       fail,
     )
     return filled.reduce((sum, { start, end }) => sum + end - start, 0)

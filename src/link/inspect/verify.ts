@@ -12,7 +12,7 @@ import { describeLinks } from '../link-state.ts'
 import type { LinkedTopic } from '../link-types.ts'
 import { isCompacted } from '../metadata/config-translation.ts'
 import type { LinkScope } from '../metadata/scope.ts'
-import { mapPartitions, storedBatches } from './batch-reader.ts'
+import { mapConcurrently, storedBatches } from './batch-reader.ts'
 import { compareLogs, type Comparison } from './compare-logs.ts'
 
 export interface VerifiedTopic {
@@ -61,7 +61,7 @@ export async function verifyLink(
     })),
   )
   let done = 0
-  const results = await mapPartitions(subjects, async (subject) => {
+  const results = await mapConcurrently(subjects, async (subject) => {
     const result = await verifyPartition(scope, subject)
     onProgress(++done, subjects.length)
     return { ...subject, ...result }

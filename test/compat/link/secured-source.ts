@@ -149,6 +149,7 @@ async function storesOf(PEM: string) {
 const brokerSettings = (version: SourceVersion): string[] => [
   `authorizer.class.name=${AUTHORIZERS[version]}`,
   'super.users=User:ANONYMOUS',
+  'log.cleaner.backoff.ms=500',
   'log.retention.hours=1000',
   `connections.max.reauth.ms=${SESSION_MS}`,
   'listener.name.ssl.ssl.client.auth=required',

@@ -1,4 +1,4 @@
-// A link from a secured Apache Kafka, with only the ACLs that docs/link.md asks for: authentication, check, configs, ACLs and quotas.
+// A link from a secured Apache Kafka, with only the ACLs that docs/link.md asks for: authentication, check, verify and metadata.
 
 import assert from 'node:assert/strict'
 import { readFile, writeFile } from 'node:fs/promises'
@@ -9,6 +9,7 @@ import { readCommandConfig } from '../../../src/cli/command-config.ts'
 import { commandsFor, type Setting } from '../../../src/cli/testing/run-command.ts'
 import { setPassword } from '../../../src/client/admin-users.ts'
 import { BrokerConnection, CONNECTION_DEFAULTS } from '../../../src/client/connection.ts'
+import { TransactionalProducer } from '../../../src/client/transactions/transactional-producer.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
@@ -26,7 +27,7 @@ const WAIT_MS = 60_000
 /** Runs a command, asserts its exit code, and returns what it printed. */
 type Run = (line: string, setting?: Setting & { readonly exit?: number }) => Promise<string>
 
-interface Bench extends Pick<SecuredSource, 'logins'> {
+interface Bench extends SecuredSource {
   readonly version: SourceVersion
   readonly kafka: Run
   readonly chronik: Run
@@ -37,6 +38,7 @@ const TESTS: Readonly<Record<string, (bench: Bench) => Promise<void>>> = {
   'a connection outlives its SASL session': reauthenticate,
   'check names what would not work': check,
   'configs, ACLs and quotas are followed up to the promotion': follow,
+  'verify accepts what only Kafka has compacted': verifyCompacted,
 }
 
 export const linkMetadataSuite: Suite = {
@@ -81,7 +83,7 @@ async function prepare(context: Context, version: SourceVersion): Promise<Bench>
   await kafka('topic create orders --partitions 2 --config unclean.leader.election.enable=true')
   await kafka('produce orders', { input: ['a\nb\nc\n'] })
   await kafka('consume orders --group billing --until-end')
-  return { version, logins, kafka, chronik: runnerFor(node.bootstrap) }
+  return { bootstrap, version, logins, kafka, chronik: runnerFor(node.bootstrap) }
 }
 
 async function authenticate({ logins, chronik }: Bench): Promise<void> {
@@ -169,4 +171,41 @@ async function follow({ logins, kafka, chronik }: Bench): Promise<void> {
   const acls = await chronik('acl list')
   assert.match(acls, /User:local/)
   assert.doesNotMatch(acls, /deny/)
+}
+
+async function verifyCompacted({ bootstrap, kafka, chronik }: Bench): Promise<void> {
+  const from = `--from ${bootstrap} --topic state`
+  await kafka('topic create state --partitions 1 --config cleanup.policy=compact')
+  await withClusterAt(nodeEnv(), bootstrap, async (cluster) => {
+    const producer = new TransactionalProducer(cluster, { transactionalId: 'state' })
+    await producer.init()
+    const write = async (
+      keys: string,
+      value: string | null,
+      end: 'commit' | 'abort' = 'commit',
+    ) => {
+      await producer.begin()
+      const record = { topic: 'state', value: value === null ? null : Buffer.from(value) }
+      await Promise.all(
+        keys.split('').map((key) => producer.send({ ...record, key: Buffer.from(key) })),
+      )
+      await producer[end]()
+    }
+    await write('abcd', '1')
+    await write('ad', '2', 'abort')
+    await write('b', '3')
+    await write('c', null)
+    await chronik(`link start ${from} --json`, { stopWhen: (line) => line.includes('following') })
+    assert.match(await chronik(`link verify ${from}`), /state +8 +0 +equal/)
+    await kafka(
+      'topic alter state -c segment.ms=100 -c min.cleanable.dirty.ratio=0 -c delete.retention.ms=0',
+    )
+    // Of the copied records, only b=3 and d=1 remain in Kafka.
+    await waitFor('compaction', 2 * WAIT_MS, async () => {
+      await sleep(500)
+      await write('a', '4')
+      return /state +2 /.test(await chronik(`link verify ${from}`)) ? true : undefined
+    })
+    await producer.close()
+  })
 }

@@ -233,7 +233,7 @@ function filledIn(expr: string): string {
   return filled
 }
 
-/** The watched cluster has no listener that encrypts, and no backup runs beside it. */
+/** The watched cluster has no listener that encrypts, and no backup or link runs beside it. */
 const NOT_THERE = ['chronik_certificate_left_seconds', 'chronik_backup_behind_seconds']
 
 async function quietAlerts({ prometheus }: Watched): Promise<void> {
@@ -243,7 +243,10 @@ async function quietAlerts({ prometheus }: Watched): Promise<void> {
     equal({ health, lastError }, { health: 'ok', lastError: undefined }, name)
     for (const [selector] of query.matchAll(/\b(?:chronik_\w+|process_\w+|up\b)(?:\{[^}]*\})?/g)) {
       const isThere = (await prometheus.query(selector)).length > 0
-      check(isThere || NOT_THERE.includes(selector), `${name}: there is no ${selector}`)
+      check(
+        isThere || NOT_THERE.includes(selector) || selector.startsWith('chronik_link_'),
+        `${name}: there is no ${selector}`,
+      )
     }
   }
   const firing = rules.flatMap(({ alerts }) => alerts).filter(({ state }) => state === 'firing')

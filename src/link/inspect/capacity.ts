@@ -1,0 +1,42 @@
+// Whether the destination can hold the topics that a link would create.
+
+import { createTopic } from '../../client/admin-topics.ts'
+import { throwIfError } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { describeLogDirs } from '../../protocol/messages/describe-log-dirs.ts'
+
+interface Wanted {
+  readonly topic: string
+  readonly partitions: number
+  readonly bytes: number | null
+}
+
+const gigabytes = (bytes: number): string => `${(bytes / 1e9).toFixed(1)} GB`
+
+/**
+ * A warning if the disks are certainly too small; nodes that share a disk count it twice. Throws KafkaError where the partitions exceed a
+ * limit together, and RequestError.
+ */
+export async function checkCapacity(
+  destination: Cluster,
+  topics: readonly Wanted[],
+): Promise<string | undefined> {
+  const [first] = topics
+  if (first === undefined) return undefined
+  const partitions = topics.reduce((sum, topic) => sum + topic.partitions, 0)
+  const { replicationFactor } = await createTopic(
+    destination,
+    { name: first.topic, partitions },
+    { validateOnly: true },
+  )
+  const needed = replicationFactor * topics.reduce((sum, { bytes }) => sum + (bytes ?? 0), 0)
+  let free = 0
+  for (const node of (await destination.refresh([])).nodes) {
+    const connection = await destination.connectionTo(node)
+    const { errorCode, results } = await connection.request(describeLogDirs, () => ({ topics: [] }))
+    throwIfError(errorCode, `disk space of node ${node.id}`)
+    for (const { usableBytes } of results) free += usableBytes < 0 ? Infinity : usableBytes
+  }
+  if (needed <= free) return undefined
+  return `with replication factor ${replicationFactor} the copies need ${gigabytes(needed)}, and this cluster has ${gigabytes(free)} free`
+}
