@@ -54,11 +54,13 @@ export async function syncPart(
     if (part === 'acls') return await syncAcls(scope, { promoted, dryRun })
     if (part === 'quotas') return await syncQuotas(scope, { promoted, dryRun })
     if (isFinished) return { count: 0, notes: [] }
-    return await syncSchemas(world, given, scope, dryRun).finally(async () => {
+    try {
+      return await syncSchemas(world, given, scope, dryRun)
+    } finally {
       // A promotion may have ended IMPORT mode just before this round entered it again.
       if (!dryRun && (await topicPhases(scope)).isFinished)
         await releaseRegistry(world, given, scope)
-    })
+    }
   } catch (error) {
     if (error instanceof Failure && error.exitCode === 2) throw error
     if (!(error instanceof Error) || !OPERATING_ERRORS.some((type) => error instanceof type))

@@ -1,10 +1,10 @@
 // Compares a partition with its copy. Batches must have the same offsets, checksum and transaction outcome. Each cluster compacts on its
 // own schedule, so in a compacted topic a record may be on one side only, provided that a later record has its key.
 
-import { hash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import { baseOffsetAt, crcAt, isControlAt, recordCountAt } from '../../records/batch-header.ts'
 import { type LogRecord, recordsOf } from '../../records/read.ts'
+import { sha256Text } from '../../security/sha256.ts'
 import type { StoredBatch } from './batch-reader.ts'
 
 export type Batches = AsyncIterator<StoredBatch, undefined> | Iterator<StoredBatch, undefined>
@@ -170,7 +170,7 @@ function committedIn(batch: StoredBatch | undefined, { start }: Range): Map<numb
 }
 
 const digestOf = (bytes: Uint8Array | string | null): string =>
-  bytes === null ? '' : hash('sha256', bytes, 'binary')
+  bytes === null ? '' : sha256Text(bytes)
 const keyOf = ({ key }: LogRecord): string => digestOf(key)
 const contentOf = ({ timestampMs, key, value, headers }: LogRecord): unknown => [
   timestampMs,

@@ -1,7 +1,6 @@
 // Remembers in the destination which ACLs and quotas a link created, so that it never removes an operator's (decision 0053). An item is
 // recorded before it is created, and forgotten after it is removed.
 
-import { hash } from 'node:crypto'
 import { LINK_LEDGER_TOPIC } from '../../base/link-status.ts'
 import { createTopic, describeTopics } from '../../client/admin-topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
@@ -9,6 +8,7 @@ import type { Cluster } from '../../client/cluster.ts'
 import { findOffsets } from '../../client/partition-offsets.ts'
 import { Producer } from '../../client/producer.ts'
 import { recordsOf } from '../../records/read.ts'
+import { sha256Text } from '../../security/sha256.ts'
 import { storedBatches } from '../inspect/batch-reader.ts'
 import { type LinkScope, needing } from './scope.ts'
 
@@ -63,7 +63,7 @@ export class Ledger {
 
   /** A digest, so that reading the topic does not list the ACLs. */
   #keyOf(item: string): string {
-    return this.#prefix + hash('sha256', item, 'base64url')
+    return this.#prefix + sha256Text(item)
   }
 
   async #load(): Promise<void> {

@@ -206,6 +206,6 @@ async function verifyCompacted({ bootstrap, kafka, chronik }: Bench): Promise<vo
       await write('a', '4')
       return /state +2 /.test(await chronik(`link verify ${from}`)) ? true : undefined
     })
-    await producer.close()
+    producer.close()
   })
 }
