@@ -1,5 +1,5 @@
 // Compares `--shards 2` with one shard: produce rate and server CPU time per record, in alternating rounds. Exits with 1 if a bar is missed.
-//   node bench/shards.ts [--shards 2] [--partitions 200] [--record-bytes 100] [--rounds 3] [--seconds 6] [--directory D]
+//   node bench/shards.ts [--shards 2] [--partitions 200] [--record-bytes 100] [--rounds 3] [--warm-up 5] [--seconds 6] [--directory D]
 // Each request has one record for each of 50 partitions. Requests are encoded once, so the server is the limit.
 
 import assert from 'node:assert/strict'
@@ -28,6 +28,7 @@ const { values: options } = commandLine(import.meta.filename, {
     partitions: { type: 'string', default: '200' },
     'record-bytes': { type: 'string', default: '100' },
     rounds: { type: 'string', default: '3' },
+    'warm-up': { type: 'string', default: '5' },
     seconds: { type: 'string', default: '6' },
     directory: { type: 'string', default: tmpdir() },
   },
@@ -40,7 +41,6 @@ const VERSION = 8
 const PARTITIONS_PER_REQUEST = 50
 /** Requests per connection; each group of partitions has one connection. */
 const IN_FLIGHT = 16
-const WARM_UP_MS = 5_000
 
 interface Load {
   acknowledged: number
@@ -116,7 +116,7 @@ async function measure(cluster: Cluster, pids: readonly number[]): Promise<Round
     const generator = sampleProcess(process.pid).cpuSeconds
     return { server, generator, records: load.acknowledged, seconds: performance.now() / 1_000 }
   }
-  const before = await sampleAfter(WARM_UP_MS)
+  const before = await sampleAfter(Number(options['warm-up']) * 1_000)
   const after = await sampleAfter(Number(options.seconds) * 1_000)
   load.isOver = true
   await generators

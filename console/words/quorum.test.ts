@@ -102,3 +102,21 @@ test('only metadata voters count towards the quorum', () => {
     /no quorum.* 2 of its voters \(node 1, 2, 3\) are up/,
   )
 })
+
+test('with shards, it counts machines', () => {
+  const sharded = (up: readonly boolean[], spare: number): string => {
+    const status = cluster(up, {}, 1, spare)
+    const nodes = status.nodes.map((node, i) => ({
+      ...node,
+      machine: String(1 + (i % 3)),
+      role: i < 3 ? ('voter' as const) : ('learner' as const),
+    }))
+    return said({ ...status, nodes })
+  }
+  assert.match(
+    sharded([true, true, true, true, true, true], 1),
+    /^good: 3 of 3 machines.*One machine can fail/,
+  )
+  assert.match(sharded([true, true, false, true, true, false], 0), /^warn: 2 of 3 machines/)
+  assert.match(sharded([true, true, true, true, true, false], 0), /^warn: 5 of 6 shards/)
+})

@@ -85,3 +85,17 @@ test('more replicas than nodes are refused with both numbers', () => {
   assert.ok(!placed.ok)
   assert.match(placed.error.errorMessage ?? '', /3 time.*2 nodes/)
 })
+
+test('leaders alternate between machines, and their shards get equal shares', () => {
+  const machines = ['1', '1', '1', '4', '4', '4', '7', '7', '7']
+  const nodes = machines.map((machine, i) => ({ ...node(i + 1), machine }))
+  const assignments = assignmentsOf(nodes, { count: 18, replicationFactor: 3 })
+  assert.deepEqual(
+    assignments.slice(0, 3).map(([leader]) => leader),
+    [1, 4, 7],
+  )
+  for (const replicas of assignments)
+    assert.equal(new Set(replicas.map((id) => machines[id - 1])).size, 3)
+  for (const { nodeId } of nodes)
+    assert.equal(assignments.flat().filter((id) => id === nodeId).length, 6)
+})

@@ -65,7 +65,7 @@ async function machines(t: TestContext) {
 }
 
 test('a single machine survives crashes, and goes back to one node', options, async (t) => {
-  const { root, ports, start, run, get, fill, checkRecords } = await machines(t)
+  const { root, ports, at, start, run, get, fill, checkRecords } = await machines(t)
   const squatter = createServer()
     .listen(ports(1).kafka + 1, '127.0.0.1')
     .unref()
@@ -93,7 +93,12 @@ test('a single machine survives crashes, and goes back to one node', options, as
   await machine.stop('SIGKILL')
 
   assert.equal(await (await start(1).says(/start with --shards 2/)).exited, 2)
-  machine = await start(1, '--shards 2 --set chronik.stop.wait.ms=600000').ready()
+  // All shards change their Raft addresses at once, as when a single machine grows into a cluster.
+  machine = await start(
+    1,
+    `--shards 2 --raft ${at('raft', 2)} --set chronik.stop.wait.ms=600000`,
+  ).ready()
+  await run('cluster wait')
   await run('cluster remove 2 --yes')
   assert.equal(await machine.stop(), 0, machine.output)
   machine = await start(1).ready()
@@ -142,6 +147,7 @@ test('three machines found a cluster, and a fourth replaces one', options, async
         `${name}: ${shards.reduce((sum, shard) => sum + shard[of], 0)} on ${shards.length}`,
     )
   await fill()
+  await run('cluster wait')
   await run('cluster drain 3')
   assert.equal((await totals('leaders'))[2], '3: 0 on 2')
   await member(4)
