@@ -1,6 +1,7 @@
-// Compares `--shards 2` with one shard: produce rate and server CPU time per record, in alternating rounds. Exits with 1 if a bar is missed.
+// Compares `--shards 2` with one shard: produce rate and server CPU time per record, in alternating rounds.
 //   node bench/shards.ts [--shards 2] [--partitions 200] [--record-bytes 100] [--rounds 3] [--warm-up 5] [--seconds 6] [--directory D]
 // Each request has one record for each of 50 partitions. Requests are encoded once, so the server is the limit.
+// Exits with 1 if a bar is missed.
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'

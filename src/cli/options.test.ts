@@ -32,7 +32,7 @@ test('every setting has its own environment variable, and every flag its own nam
   const environments = settings.map(({ environment }) => environment)
   assert.equal(new Set(environments).size, environments.length)
   const flags = settings.flatMap(({ flag }) => (flag === undefined ? [] : [flag.name]))
-  assert.equal(new Set(flags).size, 16)
+  assert.equal(new Set(flags).size, 17)
 })
 
 test('with nothing set, a node binds loopback on the known ports', () => {
