@@ -3,11 +3,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../base/brand.ts'
-import { KNOWN_LEVELS } from '../base/format-level.ts'
+import { KNOWN_LEVELS, Level } from '../base/format-level.ts'
 import { buildBatch } from '../records/build.ts'
 import { CallError } from '../cluster/rpc.ts'
 import { FrameKind } from '../cluster/frame-kinds.ts'
 import { DEFAULT_TIMING } from './options.ts'
+import { appendBytes, putAppend } from './batched/entry-codec.ts'
+import { groupKeyOf } from './group-id.ts'
 import { at } from './testing/fake-log.ts'
 import { GROUP, ScriptedCluster } from './testing/scripted-cluster.ts'
 import { voterSetOf } from '../cluster/liveness/testing/voters.ts'
@@ -354,6 +356,44 @@ test('a damaged replica is healed from its leader', async () => {
   await cluster.until(() => group.raft.leader === 2)
   group.needSnapshot()
   await cluster.until(() => cluster.peer(2).frames.includes(FrameKind.CALL))
+})
+
+test('frames are batched only at the feature level, and only for a peer whose build has it', async (t) => {
+  const { node, store, simulation } = await ScriptedCluster.start()
+  const batchesFor = (peer: typeof two) => node.addEntry(peer, 'control', 0) !== undefined
+  t.mock.method(
+    node,
+    'knowsLevel',
+    (peer: number, level: number) => peer === 2 || level < Level.BATCHED_FRAMES,
+  )
+  await simulation.settle(store.raiseLevel(Level.BATCHED_FRAMES - 1))
+  assert.deepEqual([two, three].map(batchesFor), [false, false])
+  await simulation.settle(store.raiseLevel(Level.BATCHED_FRAMES))
+  assert.deepEqual([two, three].map(batchesFor), [true, false])
+})
+
+test('each entry of a batched frame reaches its group, unless that is closed or knows another directory', async () => {
+  const cluster = await ScriptedCluster.start()
+  const [open, closed] = [await cluster.open(), await cluster.open(asLogId('closed'))]
+  cluster.node.shut(closed.id)
+  const sendAppends = (epoch: number): Promise<unknown> => {
+    const fields = { term: term(epoch), commit: at(epoch, 0), logStart: asOffset(0), round: 0 }
+    const entries = [closed.id, open.id].map(groupKeyOf).flatMap((key) => {
+      const bytes = new Uint8Array(appendBytes(key, 0))
+      putAppend({ bytes, at: 0 }, key, fields, { from: asOffset(0), chunks: [], bytes: 0 })
+      return [...bytes]
+    })
+    cluster.peer(2).send(FrameKind.GROUP_BATCH, ...entries)
+    return cluster.pass(50)
+  }
+  await sendAppends(50)
+  assert.deepEqual([open.raft.term, cluster.peer(2).count('deferred')], [50, 1])
+  cluster.peer(2).host.kill()
+  await cluster.until(() => !cluster.node.isUp(two))
+  await cluster.peer(2).start('other')
+  await cluster.until(() => cluster.node.isUp(two))
+  await sendAppends(90)
+  assert.deepEqual([open.raft.term < 90, cluster.peer(2).count('deferred')], [true, 2])
 })
 
 // Time

@@ -25,6 +25,7 @@ import { runStayer } from './staying.ts'
 import type { SeedOptions, SeedResult } from './summary.ts'
 import { requireTidy, watchTiers } from './tier-watch.ts'
 import { requireLatestLevel, upgradeAll } from './upgrades.ts'
+import { watchUnknownFrames } from './unknown-frames.ts'
 import { pause, TOPIC, World, type Client } from './world.ts'
 
 export interface ClusterSeedResult extends Omit<SeedResult, 'faults' | 'story'> {
@@ -52,9 +53,13 @@ export async function runSeed(
   const products = await loadProducts(plan.release)
   const world = new World(simulation, plan)
   const bugChance = simulation.chance.split('bug')
-  const wrap = options.bug?.wrap?.(bugChance, simulation) ?? ((env) => env)
+  const withBug = options.bug?.wrap?.(bugChance, simulation) ?? ((env) => env)
   const takeOut = options.bug?.plant?.(bugChance)
   const report = (problem: Problem): void => world.report(problem)
+  const wrap: typeof withBug = (env, nodeId) =>
+    watchUnknownFrames(withBug(env, nodeId), (text) =>
+      report({ name: 'node-failed', where: `node ${nodeId}`, text }),
+    )
   const { invariants } = world
   const { nodes, faults, tiers, wayBack, leaders } = buildRig({
     ...{ simulation, plan, products, wrap, invariants, report },
