@@ -64,6 +64,19 @@ function mayBeEmpty({ type, pattern, required }: Schema = {}): boolean {
 }
 
 const nodeCount: Schema = { ...whole, minimum: 1, maximum: MEMBERS_MAX }
+const topicPatterns: Schema = { type: 'array', items: matching('^[A-Za-z0-9._*-]+$') }
+const linkSchema = among({
+  enabled: isOn,
+  from: matching('^$|:[0-9]+$'),
+  secret: text,
+  topics: topicPatterns,
+  exclude: topicPatterns,
+  skip: { type: 'array', items: oneOf('acls', 'quotas', 'groups') },
+  rate: matching('^$|^[0-9]'),
+  // Credentials in the URL would be visible in the pod's spec.
+  registry: matching('^$|^https?://[^@]+$'),
+  resources: map,
+})
 
 export function chartSchemaText(): string {
   const schema = {
@@ -140,7 +153,7 @@ export function chartSchemaText(): string {
         // Helm gives it to every chart that is part of another.
         global: map,
       },
-      { openshift: isOn, founders: oneOf(0, 1, 3, 5, 7), shards: nodeCount },
+      { openshift: isOn, founders: oneOf(0, 1, 3, 5, 7), shards: nodeCount, link: linkSchema },
     ),
   }
   return `${JSON.stringify(schema, undefined, 2)}\n`

@@ -65,6 +65,7 @@ export const accepted: readonly Accepted[] = [
     values: {
       founders: null,
       shards: null,
+      link: null,
       outside: { type: 'LoadBalancer', loadBalancers: null },
     },
     check: (rendered) => assert.equal(founderIdOf(rendered, 2), 2),
@@ -92,6 +93,41 @@ export const accepted: readonly Accepted[] = [
       )
     },
   },
+  {
+    name: 'a link beside a backup, both scraped and admitted by the network policy',
+    values: {
+      link: {
+        enabled: true,
+        from: '[fd00::1]:9092,kafka:9092',
+        secret: 'old-kafka',
+        topics: ['*.events', 'orders'],
+        exclude: ['test*'],
+        skip: ['acls', 'quotas'],
+        rate: '50MB',
+        registry: 'https://registry:8081',
+      },
+      backup: { run: 'backup', store: 's3://elsewhere/prefix' },
+      networkPolicy: { enabled: true, clients: [{ podSelector: { matchLabels: { a: 'b' } } }] },
+      monitoring: { serviceMonitor: { enabled: true } },
+    },
+    check: (rendered) => {
+      const { containers, volumes } = rendered.one('Deployment', 'log-link').template.spec
+      assert.deepEqual(containers[0]?.args, [
+        ...['link', 'start', '--from=[fd00::1]:9092,kafka:9092'],
+        '--from-config=/etc/chronik/link/source.properties',
+        ...['--topic=*.events', '--topic=orders', '--exclude=test*', '--skip=acls,quotas'],
+        ...['--rate=50MB', '--from-registry=https://registry:8081', '--metrics=0.0.0.0:9100'],
+      ])
+      assert.equal(volumes?.find(({ name }) => name === 'link')?.secret?.secretName, 'old-kafka')
+      for (const name of ['log-link', 'log-backup']) {
+        const { selector } = rendered.one('Deployment', name).spec
+        assert.deepEqual(rendered.one('PodMonitor', name).spec['selector'], selector)
+        assert.ok(
+          JSON.stringify(rendered.one('NetworkPolicy').spec).includes(JSON.stringify(selector)),
+        )
+      }
+    },
+  },
 ]
 
 export const refused: readonly Refused[] = [
@@ -100,4 +136,6 @@ export const refused: readonly Refused[] = [
   { values: { nodes: 11, outside: { type: 'NodePort' } }, why: /at most ten nodes/ },
   { values: { nodes: 5, shards: 13 }, why: /use at most 12/ },
   { values: { shards: 2, outside: { type: 'NodePort' } }, why: /Use outside.type=LoadBalancer/ },
+  { values: { link: { enabled: true } }, why: /bootstrap servers of the source/ },
+  { values: { link: { registry: 'https://user:password@registry' } }, why: /link.registry/ },
 ]

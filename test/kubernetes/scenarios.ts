@@ -5,6 +5,7 @@ import { planeScenario } from './plane/scenario.ts'
 import { allGone } from './scenarios/all-gone.ts'
 import { cutOff } from './scenarios/cut-off.ts'
 import { drain } from './scenarios/drain.ts'
+import { link } from './scenarios/link.ts'
 import { diskLost, machineLost } from './scenarios/machine-lost.ts'
 import { orders } from './scenarios/orders.ts'
 import { podLife } from './scenarios/pod-life.ts'
@@ -26,6 +27,7 @@ export const scenarios: readonly Scenario[] = [
   scenarioOf(scaling),
   ...scalingAfterUpgrade.map(scenarioOf),
   scenarioOf(shards),
+  link,
   drain,
   machineLost,
   diskLost,

@@ -103,6 +103,29 @@ backup:
   # The number of complete backups to keep.
   keep: 2
 
+# A pod that copies another Kafka or Chronik cluster into this one, at the same offsets (docs/link.md).
+link:
+  enabled: false
+  # The source's bootstrap servers, as host:port,… Empty: bootstrap.servers of source.properties.
+  from: ""
+  # A Secret whose key `source.properties` has the client properties for the source. All its keys are files in /etc/chronik/link.
+  secret: ""
+  # The topics to copy and to leave out, with * as a wildcard. Empty: all are copied.
+  topics: []
+  exclude: []
+  # What not to copy: acls, quotas, groups.
+  skip: []
+  # The most bytes to copy per second, such as 50MB. Empty: no limit.
+  rate: ""
+  # The URL of a schema registry to copy. Its credentials belong in source.properties, as basic.auth.user.info.
+  registry: ""
+  resources:
+    requests:
+      cpu: 250m
+      memory: 1Gi
+    limits:
+      memory: 1Gi
+
 monitoring:
   # For the Prometheus operator.
   serviceMonitor:
