@@ -6,12 +6,15 @@ import type { Shaking } from './shaking.ts'
 
 export const shards: Shaking = {
   name: 'shards',
-  about: 'from one shard per pod to two, then 3 → 4 → 3 pods: no produce fails',
+  about: 'from one shard per pod to two, then 3 → 4 → 3 → 4 pods: no produce fails',
   values: sharedMachines,
-  async round(installation) {
-    await installation.shake('two shards', () => installation.change({ shards: 2 }))
+  async round(installation, number) {
+    if (number === 0) {
+      await installation.shake('two shards', () => installation.change({ shards: 2 }))
+      await grow(installation, 4)
+    }
+    await shrink(installation, 3)
     await grow(installation, 4)
     assert.equal((await members(installation)).length, 8)
-    await shrink(installation, 3)
   },
 }
