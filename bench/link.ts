@@ -145,7 +145,8 @@ function lag(source: Stage): Promise<void> {
       settings,
     })
     console.log(
-      `lag at 10 MB/s: p50 ${endToEnd.p50Ms} ms, p99 ${endToEnd.p99Ms} ms, including the source's acknowledgement (p99 ${acknowledgement.p99Ms} ms)`,
+      `lag at 10 MB/s: p50 ${endToEnd.p50Ms} ms, p99 ${endToEnd.p99Ms} ms, ` +
+        `including the source's acknowledgement (p99 ${acknowledgement.p99Ms} ms)`,
     )
   })
 }

@@ -22,6 +22,7 @@ const task = (name: string, args = ''): Command => [
 const chaos = (args: string): Command => ['bin/chronik', 'chaos', ...args.split(' ')]
 
 const OPEN_FIXTURES: Command = ['node', '--test', 'verify/released/open-fixtures.ts']
+const LINK_CASES: Command = ['node', 'verify/sim/link/cases.ts']
 const GROWING: Command = ['node', '--test', 'verify/members/growing.ts']
 
 export const PARTS: readonly Part[] = [
@@ -44,7 +45,7 @@ export const PARTS: readonly Part[] = [
       [
         'env',
         'EXHAUSTIVE_TESTS=1',
-        ...task('test', 'accepted-loss commands/scaling key-store protocol/fuzz'),
+        ...task('test', 'accepted-loss commands/scaling key-store protocol/fuzz fetch-set'),
       ],
     ],
     sample: [],
@@ -104,7 +105,12 @@ export const PARTS: readonly Part[] = [
   {
     name: 'growing',
     what: 'clusters grow and shrink: in simulated time, and as real processes on data of the last release',
-    full: [GROWING, ['node', '--test', 'verify/members/processes.ts']],
+    full: [
+      GROWING,
+      ['node', '--test', 'verify/members/processes.ts'],
+      ['node', 'verify/members/under-load.ts'],
+      chaos('reassign --repeat 3'),
+    ],
     sample: [GROWING],
   },
   {
@@ -125,6 +131,25 @@ export const PARTS: readonly Part[] = [
       ['node', 'verify/sim/membership/elections.ts'],
     ],
     sample: [task('sim', '--mode membership --seeds 100 --minutes 0.4')],
+  },
+  {
+    name: 'shards',
+    what: 'machines with several shards, in the simulation and as real processes',
+    full: [
+      ['node', 'verify/shards/simulated.ts', '--seeds', '100', '--finds-bugs'],
+      ['node', '--test', 'verify/shards/processes.ts'],
+    ],
+    sample: [['node', 'verify/shards/simulated.ts', '--seeds', '1']],
+  },
+  {
+    name: 'link',
+    what: 'a cluster link, its promotion and its failover under kills in the simulation; the part `clients` links real Kafkas',
+    full: [
+      task('sim', '--mode link --seeds 500'),
+      task('sim', '--mode link --bugs --nodes 1'),
+      LINK_CASES,
+    ],
+    sample: [task('sim', '--mode link --seeds 100 --minutes 0.2'), LINK_CASES],
   },
   {
     name: 'storage',
@@ -191,7 +216,7 @@ export const PARTS: readonly Part[] = [
   },
   {
     name: 'kubernetes',
-    what: 'the Helm chart on a real Kubernetes: rollouts, drained and lost machines (Linux, root)',
+    what: 'the Helm chart on a real Kubernetes: rollouts, scaling, shards, a link, drained and lost machines (Linux, root)',
     full: [task('kubernetes')],
     sample: [],
   },

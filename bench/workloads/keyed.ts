@@ -17,7 +17,9 @@ const TIMEOUT_MS = 600_000
 
 export const keyed: readonly Workload[] = [100, 1000].map((partitions) => ({
   name: `keyed-${partitions}`,
-  what: `${partitions.toLocaleString('en')} partitions, keyed 1 KB records at 2,000 and then 10,000 records/s, Java's clients on their defaults; end-to-end latency`,
+  what:
+    `${partitions.toLocaleString('en')} partitions, keyed 1 KB records at 2,000 and then 10,000 records/s, ` +
+    `Java's clients on their defaults; end-to-end latency`,
   nodes: 3,
   headline: 'serverCpuUsPerRecord',
   run: (stage) => runKeyed(stage, partitions),
