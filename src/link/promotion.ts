@@ -3,7 +3,6 @@
 
 import { LinkPhase } from '../base/topic-link.ts'
 import { retrying } from '../client/retrying.ts'
-import { isStoppedForGood } from './copy/partition-copy.ts'
 import { readSourceTopics } from './copy/source-topics.ts'
 import { describeLinks } from './link-state.ts'
 import {
@@ -17,7 +16,7 @@ import {
 } from './link-types.ts'
 import { Drain } from './switchover/drain.ts'
 import { releaseTopics } from './switchover/release.ts'
-import { SourceWatch } from './switchover/source-watch.ts'
+import { lastingObstacles, SourceWatch } from './switchover/source-watch.ts'
 
 const NOTHING_COPIED = {
   groups: 0,
@@ -48,7 +47,7 @@ export async function promote(options: PromoteOptions): Promise<Promotion> {
   const { clusterId, topics } = await retrying(source, { timeoutMs: source.requestTimeoutMs }, () =>
     readSourceTopics(options),
   )
-  refuseIfAny(linked.flatMap((link) => storedObstacles(link, clusterId)))
+  refuseIfAny(linked.flatMap((link) => lastingObstacles(link, { clusterId, topics })))
   const drained = await drainAndRelease(options, linked)
   const names = new Set(links.map(({ name }) => name))
   return {
@@ -99,19 +98,6 @@ async function chosenLinks({
       ? 'this cluster has no linked topics: run "chronik link start" first'
       : 'no linked topic matches: "chronik link status" lists them',
   )
-}
-
-function storedObstacles(
-  { name: topic, sourceClusterId, partitions }: LinkedTopic,
-  clusterId: string,
-): Obstacle[] {
-  if (sourceClusterId !== clusterId) {
-    const message = `it is linked to cluster ${sourceClusterId}, but the given source is cluster ${clusterId}`
-    return [{ kind: 'not-linked', topic, partition: null, message }]
-  }
-  return [...partitions.values()]
-    .filter(isStoppedForGood)
-    .map(({ index, stopped }) => ({ kind: 'stopped', topic, partition: index, message: stopped! }))
 }
 
 function refuseIfAny(obstacles: readonly Obstacle[]): void {

@@ -70,7 +70,9 @@ export class Drain {
       const obstacles = ends.flatMap((end) => this.#obstacleOf(end) ?? [])
       if (obstacles.length === 0) return
       const final = obstacles.filter(({ kind }) => kind !== 'behind')
-      if (final.length > 0) throw new PromotionRefused(final)
+      // The other partitions get a moment for their checks, so that one refusal names them all.
+      if (final.length === obstacles.length || (final.length > 0 && waitedMs >= NOTIFY_MS))
+        throw new PromotionRefused(final)
       const { bytes } = this.#run.copier.copied
       if (bytes > progress.bytes) progress = { bytes, atMs: clock.monotonicMs() }
       if (clock.monotonicMs() - progress.atMs > Math.max(timeoutMs, TIMEOUT_MS_MIN))

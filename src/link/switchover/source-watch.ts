@@ -7,10 +7,11 @@ import { Coordinator } from '../../client/coordinator.ts'
 import { describeGroupsAt } from '../../client/group-descriptions.ts'
 import { findOffsets, type FoundOffset, keyOf } from '../../client/partition-offsets.ts'
 import { retrying } from '../../client/retrying.ts'
-import { STOPPED_ADVICE } from '../copy/partition-copy.ts'
+import { isStoppedForGood, STOPPED_ADVICE } from '../copy/partition-copy.ts'
 import {
   isSameTopic,
   readSourceTopics,
+  type SourceTopics,
   TOPIC_MISSING,
   TOPIC_RECREATED,
 } from '../copy/source-topics.ts'
@@ -145,21 +146,39 @@ export class SourceWatch {
   }
 
   async #partitions(): Promise<{ topic: string; partition: number; at: 'end' }[]> {
-    const { topics } = await readSourceTopics(this.#options, this.#links[0]!.sourceClusterId)
-    const gone: Obstacle[] = []
-    const places = this.#links.flatMap(({ name: topic, sourceTopicId, partitionCount }) => {
-      const info = topics.get(topic)
-      if (info !== undefined && isSameTopic(sourceTopicId, info)) {
-        const length = Math.max(partitionCount, info.partitions.length)
-        return Array.from({ length }, (_, partition) => ({ topic, partition, at: 'end' as const }))
-      }
-      const message = `${info === undefined ? TOPIC_MISSING : TOPIC_RECREATED}. ${STOPPED_ADVICE}`
-      gone.push({ kind: 'stopped', topic, partition: null, message })
-      return []
+    const source = await readSourceTopics(this.#options, this.#links[0]!.sourceClusterId)
+    const obstacles = this.#links.flatMap((link) => lastingObstacles(link, source))
+    if (obstacles.length > 0) throw new PromotionRefused(obstacles)
+    return this.#links.flatMap(({ name: topic, partitionCount }) => {
+      const length = Math.max(partitionCount, source.topics.get(topic)!.partitions.length)
+      return Array.from({ length }, (_, partition) => ({ topic, partition, at: 'end' as const }))
     })
-    if (gone.length > 0) throw new PromotionRefused(gone)
-    return places
   }
+}
+
+/** What no waiting removes, as far as the stored state and the source's metadata show it. */
+export function lastingObstacles(
+  link: LinkedTopic,
+  { clusterId, topics }: SourceTopics,
+): Obstacle[] {
+  const { name: topic, sourceClusterId } = link
+  if (sourceClusterId !== clusterId) {
+    const message = `it is linked to cluster ${sourceClusterId}, but the given source is cluster ${clusterId}`
+    return [{ kind: 'not-linked', topic, partition: null, message }]
+  }
+  const info = topics.get(topic)
+  if (info === undefined || !isSameTopic(link.sourceTopicId, info)) {
+    const message = `${info === undefined ? TOPIC_MISSING : TOPIC_RECREATED}. ${STOPPED_ADVICE}`
+    return Array.from({ length: link.partitionCount }, (_, partition) => ({
+      kind: 'stopped',
+      topic,
+      partition,
+      message,
+    }))
+  }
+  return [...link.partitions.values()]
+    .filter(isStoppedForGood)
+    .map(({ index, stopped }) => ({ kind: 'stopped', topic, partition: index, message: stopped! }))
 }
 
 function offsetsOf({ committed }: SourceSample) {

@@ -236,3 +236,19 @@ test('a linked topic is tiered', async () => {
   assert.ok(local!.offset > 0 && server.objects.size > 0)
   assert.deepEqual(await settle(dumpLog(to, A)), await settle(dumpLog(from, A)))
 })
+
+test('a promotion names a re-created topic that no link has seen, beside one that has stopped', async () => {
+  const { pair, from, settle } = await started()
+  await pair.source.create('b')
+  for (const topic of ['a', 'b']) {
+    await pair.linkFor(5_000)
+    await settle(deleteTopic(from, topic))
+    await pair.source.create(topic)
+  }
+  const refusal = await settle(promote(pair.process()).catch((error: unknown) => error))
+  assert.ok(refusal instanceof PromotionRefused)
+  assert.deepEqual(
+    refusal.obstacles.map(({ topic }) => topic),
+    ['a', 'b'],
+  )
+})

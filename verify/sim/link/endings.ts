@@ -29,7 +29,7 @@ const SETTLE_SECONDS = 45
 
 export const ENDING_RUNS: Readonly<Record<LinkPlan['ending'], Ending>> = {
   async promote(world, workload) {
-    await expectRefusal(world, workload)
+    await expectRefusal(world, () => workload.write(PLAIN))
     await workload.stop()
     await untilEqual(world)
     if (world.chance.chance(0.5)) world.restartLink(world.chance.pick([600, Infinity]))
@@ -91,10 +91,11 @@ async function untilEqual(world: LinkWorld): Promise<void> {
   world.report('copy-differs', 'while linked', difference!)
 }
 
-/** The source is written to throughout. */
-async function expectRefusal(world: LinkWorld, workload: Workload): Promise<void> {
+async function expectRefusal(
+  world: LinkWorld,
+  beforeRelease = () => Promise.resolve(),
+): Promise<void> {
   const options = world.process(Infinity, () => undefined)
-  const beforeRelease = () => workload.write(PLAIN)
   try {
     await promote({
       ...options,
@@ -102,7 +103,11 @@ async function expectRefusal(world: LinkWorld, workload: Workload): Promise<void
       quietMs: 0,
       includesTopic: (name) => name === PLAIN.topic,
     })
-    world.report('copy-differs', nameOf(PLAIN), 'it was promoted while the source was written to')
+    world.report(
+      'copy-differs',
+      nameOf(PLAIN),
+      'it was promoted although the source has other records',
+    )
   } catch (error) {
     if (!isExpected(error)) throw error
     if (error instanceof PromotionRefused) world.coverage['promotions refused'] += 1
@@ -157,6 +162,7 @@ async function replaceHistory(
   const missing = original.end - (await dumpLog(from, PLAIN)).end
   for (const count of [missing, 1].slice(0, chance.pick([0, 1, 2, 2, 2])))
     await workload.write(PLAIN, count)
+  if (chance.chance(0.5)) await expectRefusal(world)
   if (isLinkDown) world.restartLink(0)
   let stopped: string | null | undefined
   for (
