@@ -1,0 +1,20 @@
+// The bytes of Chronik's own field in DescribeCluster, which the fixtures from Kafka's classes can't cover.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { describeCluster } from './messages/describe-cluster.ts'
+
+test('only a further shard has the tag that names its machine', () => {
+  const { response } = describeCluster
+  const tagsByMachine = new Map([
+    [null, '00'],
+    ['6', '01904e020236'],
+  ])
+  for (const [machine, tags] of tagsByMachine) {
+    const hex = `000000000000000263ffffffff020000000702680000000100${tags}8000000000`
+    const brokers = [{ brokerId: 7, host: 'h', port: 1, machine }]
+    const written = response.encode({ errorCode: 0, clusterId: 'c', brokers }, 0)
+    assert.equal(Buffer.concat(written).toString('hex'), hex)
+    assert.equal(response.decode(Buffer.from(hex, 'hex'), 0).brokers[0]?.machine, machine)
+  }
+})
