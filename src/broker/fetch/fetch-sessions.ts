@@ -22,7 +22,7 @@ const FINAL_EPOCH = -1
 
 /** A request's session, or what stands for one in a sessionless fetch. Only the cache writes the fields. */
 export interface FetchContext {
-  /** `new`: it enters the cache with its first response, if there is a slot. Only `cached` sessions get incremental responses. */
+  /** `new`: it enters the cache with its first response, if there still is a slot. Only `cached` sessions get incremental responses. */
   state: 'sessionless' | 'new' | 'cached'
   id: number
   /** Of the next request. */
@@ -76,7 +76,10 @@ export class FetchSessions {
     if (sessionEpoch === INITIAL_EPOCH || sessionEpoch === FINAL_EPOCH) {
       if (session !== undefined) this.#remove(session)
       const state = sessionEpoch === FINAL_EPOCH ? 'sessionless' : 'new'
-      return uncached(state, usesTopicIds, request.topics)
+      const context = uncached(state, usesTopicIds, request.topics)
+      // Decided before the read: a session's response may leave partitions to its next request.
+      if (state === 'new' && !this.#makeSpaceFor(context.set)) context.state = 'sessionless'
+      return context
     }
     if (session === undefined) return ErrorCode.FETCH_SESSION_ID_NOT_FOUND
     if (session.epoch !== sessionEpoch) return ErrorCode.INVALID_FETCH_SESSION_EPOCH
@@ -103,8 +106,7 @@ export class FetchSessions {
   /** Gives a new session its id, unless the cache is full. */
   admit(session: FetchContext): void {
     const { set } = session
-    if (this.#isClosed || set.isEmpty || set.size > this.#options.partitionsMax) return
-    while (!this.#fits(set)) if (!this.#evictOldest()) return
+    if (!this.#makeSpaceFor(set)) return
     session.state = 'cached'
     session.id = this.#freeId()
     set.retain()
@@ -128,6 +130,13 @@ export class FetchSessions {
     this.#sessions.delete(id)
     this.#partitionCount -= set.size
     set.release()
+  }
+
+  /** Evicts stale sessions until the set fits. False: it can't be cached now. */
+  #makeSpaceFor(set: FetchSet): boolean {
+    if (this.#isClosed || set.isEmpty || set.size > this.#options.partitionsMax) return false
+    while (!this.#fits(set)) if (!this.#evictOldest()) return false
+    return true
   }
 
   #fits(set: FetchSet): boolean {

@@ -177,3 +177,20 @@ test('the next request of a session ends the one that waits, and takes over', as
   logOf('a', 0)!.append(batchOf(['x']))
   assert.deepEqual(valuesIn(rowsOf(await second)[0]!.records), ['0:x'])
 })
+
+test('a consumer that gets no session is not held to the target size, which would starve its last partitions', async (t) => {
+  const rig = await rigFor(t, { configs: { 'max.incremental.fetch.session.cache.slots': '1' } })
+  const partitions = Array.from({ length: 10 }, (_, i) => i)
+  await rig.createTopic('a', { partitions: partitions.length })
+  const batch = batchOf(['x'.repeat(990_000)])
+  for (const index of partitions) rig.broker.partitions.get('a', index)!.log.append(batch.slice())
+  const client = await rig.connect()
+  const open = async () => {
+    const request = fetchRequest('a', 0, { partitions, sessionEpoch: 0, maxBytes: 50 << 20 })
+    const response = await client.send(APIS.Fetch, 12, request)
+    const served = rowsOf(response).filter(({ records }) => records!.length > 0).length
+    return { hasSession: response.sessionId !== 0, served }
+  }
+  assert.deepEqual(await open(), { hasSession: true, served: 9 })
+  assert.deepEqual(await open(), { hasSession: false, served: 10 })
+})
