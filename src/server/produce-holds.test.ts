@@ -9,7 +9,7 @@ import { Moves } from './testing/moves.ts'
 import { SimCluster } from './testing/sim-cluster.ts'
 import { valuesOf } from './testing/transaction-script.ts'
 import { batchOf, produceRequest } from '../broker/testing/requests.ts'
-import { HOLD_MS_MAX } from '../broker/handlers/produce-holds.ts'
+import { HOLD_MS_MAX } from '../broker/produce/holds.ts'
 
 async function started() {
   const sim = SimCluster.off({ nodes: 4 })

@@ -14,6 +14,7 @@ import {
   type Outcome,
   type RequestContext,
 } from '../handler.ts'
+import { ProduceHolds } from '../produce/holds.ts'
 import { isTransactional, needsPreparation, prepare } from '../produce/prepare.ts'
 import {
   type Prepared,
@@ -21,7 +22,6 @@ import {
   type ProduceServices,
 } from '../produce/produce-operation.ts'
 import type { Services } from '../services.ts'
-import { ProduceHolds } from './produce-holds.ts'
 
 type Request = RequestOf<typeof produce>
 type Response = ResponseInputOf<typeof produce>

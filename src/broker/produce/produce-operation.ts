@@ -16,9 +16,9 @@ import { AclOperation } from '../../security/rights.ts'
 import type { Deadline } from '../deadlines.ts'
 import { CLOSE_CONNECTION, NO_REPLY, type Outcome, type RequestContext } from '../handler.ts'
 import { CurrentLeaders } from '../handlers/current-leaders.ts'
-import type { ProduceHolds } from '../handlers/produce-holds.ts'
 import { localWaitMs } from '../handlers/with-timeout.ts'
 import type { Services } from '../services.ts'
+import type { ProduceHolds } from './holds.ts'
 import { IMPLICIT_JOIN_SINCE, type ProduceJoins } from './joins.ts'
 import {
   type ProduceEntry,
