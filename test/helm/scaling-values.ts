@@ -104,7 +104,7 @@ export const accepted: readonly Accepted[] = [
         exclude: ['test*'],
         skip: ['acls', 'quotas'],
         rate: '50MB',
-        registry: 'https://registry:8081',
+        registry: 'https://localhost:8081',
       },
       backup: { run: 'backup', store: 's3://elsewhere/prefix' },
       networkPolicy: { enabled: true, clients: [{ podSelector: { matchLabels: { a: 'b' } } }] },
@@ -116,7 +116,7 @@ export const accepted: readonly Accepted[] = [
         ...['link', 'start', '--from=[fd00::1]:9092,kafka:9092'],
         '--from-config=/etc/chronik/link/source.properties',
         ...['--topic=*.events', '--topic=orders', '--exclude=test*', '--skip=acls,quotas'],
-        ...['--rate=50MB', '--from-registry=https://registry:8081', '--metrics=0.0.0.0:9100'],
+        ...['--rate=50MB', '--from-registry=https://localhost:8081', '--metrics=0.0.0.0:9100'],
       ])
       assert.equal(volumes?.find(({ name }) => name === 'link')?.secret?.secretName, 'old-kafka')
       for (const name of ['log-link', 'log-backup']) {
@@ -137,5 +137,5 @@ export const refused: readonly Refused[] = [
   { values: { nodes: 5, shards: 13 }, why: /use at most 12/ },
   { values: { shards: 2, outside: { type: 'NodePort' } }, why: /Use outside.type=LoadBalancer/ },
   { values: { link: { enabled: true } }, why: /bootstrap servers of the source/ },
-  { values: { link: { registry: 'https://user:password@registry' } }, why: /link.registry/ },
+  { values: { link: { registry: 'https://user:password@localhost' } }, why: /link.registry/ },
 ]
