@@ -76,7 +76,8 @@ export class ClientConnection {
     connection.start({
       onData: (chunk) => {
         this.#receive(chunk)
-        if (this.#hasCapacity) this.#coalescer.onData(chunk.length, this.#requests)
+        const inFlight = this.#responses.requests.length
+        if (this.#hasCapacity) this.#coalescer.onData(chunk.length, this.#requests, inFlight)
         else this.#coalescer.release()
         this.#pump()
       },

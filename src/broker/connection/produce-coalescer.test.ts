@@ -15,6 +15,7 @@ class Client {
   /** How many requests started together. */
   readonly groups: number[] = []
   isKeyed = true
+  inFlight = 0
   readonly #coalescer: ProduceCoalescer
 
   constructor(holdMsMax = 15) {
@@ -25,7 +26,7 @@ class Client {
 
   send(frame = new Uint8Array(4_000)): void {
     this.queued.push(frame)
-    this.#coalescer.onData(frame.length, this)
+    this.#coalescer.onData(frame.length, this, this.inFlight)
     if (!this.#coalescer.isHolding) this.#start()
   }
 
@@ -79,6 +80,16 @@ for (const inFlight of [1, 2]) {
     assert.ok(held.length <= 35 && held.at(-1)! - held.at(-2)! > 4_000, held.join())
   })
 }
+
+test('nothing is held for a producer that can send no more until a response comes', async () => {
+  const client = new Client()
+  await client.stream(35, 6)
+  for (const inFlight of [3, 4]) {
+    client.inFlight = inFlight
+    await client.stream(2, 6)
+  }
+  assert.deepEqual(client.groups.slice(-4), [3, 2, 1, 1])
+})
 
 test('another kind of request, or a large one, ends the wait', async () => {
   for (const frame of [METADATA, new Uint8Array(70_000)]) {

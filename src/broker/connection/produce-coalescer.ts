@@ -8,6 +8,7 @@ import type { Clock, Timer, Timers } from '../../env/env.ts'
 import { isProduce } from './request-queue.ts'
 
 /** An idempotent producer has at most five requests in flight, and must be able to go on while a group commits. */
+const CLIENT_WINDOW = 5
 const GROUP_REQUESTS_MAX = 3
 const GROUP_BYTES_MAX = 64 << 10
 /** Requests that follow each other faster are driven by responses, not by `linger.ms`, and holding them would cost throughput. */
@@ -57,12 +58,13 @@ export class ProduceCoalescer {
     if (this.#requestsUntilAttempt > 0) this.#requestsUntilAttempt--
   }
 
-  /** So many bytes have arrived, and the queue holds the complete requests that have not started. */
-  onData(bytes: number, queue: { readonly queued: readonly Uint8Array[] }): void {
+  /** So many bytes have arrived, and the queue holds the complete requests that have not started. `inFlight` requests have. */
+  onData(bytes: number, queue: { readonly queued: readonly Uint8Array[] }, inFlight: number): void {
     const { clock, timers, holdMsMax } = this.#options
     if (!this.#wasKeyed || this.#requestsUntilAttempt > 0 || holdMsMax === 0) return
     const { queued } = queue
-    if (!queued.every(isProduce)) return this.release()
+    const isClientBlocked = inFlight + queued.length >= CLIENT_WINDOW
+    if (isClientBlocked || !queued.every(isProduce)) return this.release()
     this.#heldRequests = queued.length
     if (this.isHolding) {
       this.#heldBytes += bytes
