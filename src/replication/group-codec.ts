@@ -150,7 +150,7 @@ export function decodeGroupMessage(reader: Reader): GroupMessage {
   if (kind === undefined) return reader.fail(`message of kind ${id}`)
   const group = readGroupId(reader)
   const term = asLeaderEpoch(reader.int32())
-  let bytes: Uint8Array = NO_BYTES
+  let bytes: Uint8Array = NO_PAYLOAD
   let message: Message<WireBatch>
   switch (kind) {
     case 'pre-vote':
@@ -303,4 +303,4 @@ function flag(reader: Reader): boolean {
   return value === 1
 }
 
-export const NO_BYTES = new Uint8Array(0)
+export const NO_PAYLOAD = new Uint8Array(0)

@@ -85,7 +85,8 @@ export class RaftGroup {
     const followers = new Followers({ node, stored, raft: this.#raft })
     const parts = { node, group: this.id, stored, raft: this.#raft, followers }
     const again = (): void => node.markDirty(this)
-    const defer = (to: NodeId): void => this.#deferred(to)
+    // As if the follower had asked for it.
+    const defer = (to: NodeId) => this.#stepMessage(to, { kind: 'deferred', term: this.#raft.term })
     this.followers = followers
     this.peers = new GroupPeers({
       ...parts,
@@ -186,8 +187,7 @@ export class RaftGroup {
 
   /** A node knows a higher epoch than the one that is claimed here (law R8). */
   higherEpoch(from: NodeId, epoch: LeaderEpoch): void {
-    const message = { kind: 'higher-term', term: epoch } as const
-    this.#step({ kind: 'message', from, message, nowMs: this.#now() })
+    this.#stepMessage(from, { kind: 'higher-term', term: epoch })
   }
 
   /** The term, where this replica can vouch that it did nothing in a higher one. */
@@ -251,7 +251,7 @@ export class RaftGroup {
     if (message.kind === 'append' && !canStore(this.#node, this.stored, message, bytes)) {
       return this.#defer(from, message)
     }
-    this.#step({ kind: 'message', from, message, nowMs: this.#now() })
+    this.#stepMessage(from, message)
     if (message.kind === 'ack') {
       this.#replicator.acknowledged(from, message.durable)
       this.followers.acknowledged(from, message.durable)
@@ -274,7 +274,7 @@ export class RaftGroup {
   }
 
   #begin(from: NodeId, message: InstallRequest): void {
-    this.#step({ kind: 'message', from, message, nowMs: this.#now() })
+    this.#stepMessage(from, message)
     if (this.#closed || this.#raft.term !== message.term) return
     const to = healedByRelease(this.stored, message)
     if (to === undefined) return
@@ -288,12 +288,6 @@ export class RaftGroup {
     this.#needsSnapshot = false
     this.#fitness()
     if (!this.#closed) this.#listener.onSnapshot()
-  }
-
-  /** As leader: as if the follower had asked for it. */
-  #deferred(to: NodeId): void {
-    const message = { kind: 'deferred', term: this.#raft.term } as const
-    this.#step({ kind: 'message', from: to, message, nowMs: this.#now() })
   }
 
   /** Law R5: it neither campaigns nor leads until it has the leader's. False: there is no other replica. */
@@ -326,8 +320,7 @@ export class RaftGroup {
 
   /** The disk is full, or its directory is below the feature level: the follower reports that, and still learns who the leader is. */
   #defer(from: NodeId, append: AppendRequest<WireBatch>): void {
-    const message = { ...append, starts: [], batches: [] }
-    this.#step({ kind: 'message', from, message, nowMs: this.#now() })
+    this.#stepMessage(from, { ...append, starts: [], batches: [] })
     if (append.term === this.#raft.term) this.#send(from, { kind: 'deferred', term: append.term })
   }
 
@@ -425,6 +418,10 @@ export class RaftGroup {
     })
     // The leader is one of those that hold it, and may be the last.
     if (!this.#closed && this.#raft.role === 'leader') this.#listener.onAcknowledged()
+  }
+
+  #stepMessage(from: NodeId, message: GroupMessage['message']): void {
+    this.#step({ kind: 'message', from, message, nowMs: this.#now() })
   }
 
   #step(event: RaftEvent<WireBatch>): void {

@@ -44,8 +44,6 @@ export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
     'a short way for the last epoch: no later start is found',
   'outbox.ts /Outbox/take always: this.#roleChanged':
     'saves making an object: effects of their own that ask for nothing are as good as those that all share',
-  'outbox.ts /Outbox/take never: this.#send === undefined':
-    'saves making an object: effects of their own that ask for nothing are as good as those that all share',
   'outbox.ts /Outbox/take never: log.length === 0':
     'saves making an object: effects of their own that ask for nothing are as good as those that all share',
   'outbox.ts /Outbox/take never: nothingElse':

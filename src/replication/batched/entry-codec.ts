@@ -12,7 +12,7 @@ import { NO_STARTS } from '../../raft/log-view.ts'
 import type { AppendAck, AppendRequest } from '../../raft/messages.ts'
 import { int32At, int64At, putInt32, putInt64 } from '../../records/batch-header.ts'
 import type { AppendPlan } from '../append-frame.ts'
-import { batchesOf, NO_BYTES, type WireBatch } from '../group-codec.ts'
+import { batchesOf, NO_PAYLOAD, type WireBatch } from '../group-codec.ts'
 
 const APPEND = 1
 const ACK = 2
@@ -88,7 +88,7 @@ function putHead(
   return keyEnd
 }
 
-export interface Entry {
+export interface FrameEntry {
   /** Where the group id lies in the frame. */
   readonly keyAt: number
   readonly keyEnd: number
@@ -100,7 +100,7 @@ export interface Entry {
 }
 
 /** Throws ProtocolError. */
-export function readEntry(frame: Uint8Array, at: number): Entry {
+export function readEntry(frame: Uint8Array, at: number): FrameEntry {
   const type = frame[at]
   const keyAt = at + KEY_AT
   const keyEnd = keyAt + (frame[at + 1] ?? 0)
@@ -123,13 +123,13 @@ export function readEntry(frame: Uint8Array, at: number): Entry {
       suspect: false,
       begunBelow: asOffset(0),
     }
-    return { keyAt, keyEnd, end: fieldsEnd, message, bytes: NO_BYTES }
+    return { keyAt, keyEnd, end: fieldsEnd, message, bytes: NO_PAYLOAD }
   }
   if (type !== APPEND) fail(`has the unknown type ${type}`, at)
   const length = int32At(frame, fieldsEnd) >>> 0
   const end = fieldsEnd + LENGTH_BYTES + length
   if (end > frame.length) fail('is incomplete', at)
-  const bytes = length === 0 ? NO_BYTES : frame.subarray(end - length, end)
+  const bytes = length === 0 ? NO_PAYLOAD : frame.subarray(end - length, end)
   const message: AppendRequest<WireBatch> = {
     kind: 'append',
     term,
