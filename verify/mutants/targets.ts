@@ -72,8 +72,11 @@ const STORAGE: Target = {
       'syncLogsDirectory',
       'resumeAppends',
     ]),
-    comparisons:
-      /crc|lsn|generation|sequence|epoch|incarnation|version|magic|truncations|cuts|comparePositions|fileEnd|keptBytes|backpressure|START_SHARE|segment\.bytes/i,
+    comparisons: new RegExp(
+      'crc|lsn|generation|sequence|epoch|incarnation|version|magic|truncations|cuts|' +
+        'comparePositions|fileEnd|keptBytes|backpressure|START_SHARE|segment\\.bytes',
+      'i',
+    ),
     conditions: false,
     assignments: false,
     ordered: new Set(),
