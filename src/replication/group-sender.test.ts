@@ -70,6 +70,17 @@ test('an acknowledgement that only moves a commit that may wait asks for no pump
   assert.deepEqual(lone.takeTrace().slice(1), ['commit waits', 'acknowledged'])
 })
 
+test('an append asks for a pump, which frees its batches, even if every follower is down', () => {
+  const lone = new LoneGroup({ commitMayWait: true, voters: 1, up: [] })
+  lone.sync()
+  lone.sync()
+  lone.group.peers.setStandingLearners([{ nodeId: asNodeId(2), directoryId: 'd2' }])
+  assert.equal(lone.raft.followers.get(asNodeId(2))?.state, 'down')
+  lone.takeTrace()
+  lone.write()
+  assert.ok(lone.takeTrace().includes('dirty'))
+})
+
 test('a follower acknowledges the same in entries, unless an entry would leave something out', () => {
   const [batched, plain] = [true, false].map((batches) => {
     const lone = new LoneGroup()

@@ -82,7 +82,8 @@ export class Replicator {
 
   /** There may be something to send. After most acknowledgements that is only the commit, which needs no `pump` if it may wait. */
   wake(): void {
-    const commitWaits = this.#commitDelay
+    // Only a `pump` frees the fresh batches, even if every follower is down.
+    const commitWaits = this.#fresh === undefined ? this.#commitDelay : undefined
     if (commitWaits !== undefined && this.#raft.hasSentAllButCommit) commitWaits()
     else this.#again()
   }
