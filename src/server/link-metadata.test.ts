@@ -106,6 +106,26 @@ test('the link removes only its own ACLs, and none that promoted topics may need
   await removeAccessRules(scope.source, foreign)
 })
 
+test('ACLs that are left out never give more access than the source gives', async () => {
+  const [deny, prefix] = [{ permission: Permission.deny }, { patternType: PatternType.prefixed }]
+  const first = [
+    ...[acl('closed', { principal: 'Group:finance' }), acl('closed', { host: 'fd00::/8' })],
+    ...[acl('ex', prefix), acl('excluded', deny)],
+  ]
+  await addAccessRules(scope.source, first)
+  assert.match((await syncAcls(scope, ROUND)).notes.join(), /closed" allows nobody/)
+  assert.match(await aclsHere(), /closed closed ex excluded/)
+  await addAccessRules(scope.source, [
+    acl('pay-', { ...deny, ...prefix }),
+    acl('pay-b'),
+    acl('free'),
+  ])
+  await removeAccessRules(scope.source, first)
+  await syncAcls(scope, { ...ROUND, promoted: ['pay-a', 'exit'] })
+  assert.match(await aclsHere(), /ex excluded free/)
+  assert.doesNotMatch(await aclsHere(), /pay|closed/)
+})
+
 test('quotas follow the source until an operator changes them, or a topic is promoted', async () => {
   for (const user of ['a', 'b', 'c']) await setQuota(scope.source, user, 1)
   await syncQuotas(scope, ROUND)

@@ -136,15 +136,19 @@ async function comparePartition(
   if (!isPromoted && here.start > there.start) {
     difference ??= `the copy begins at offset ${here.start}, and the source at ${there.start}`
   }
+  if (here.stable < copiedEnd && copiedEnd === there.stable && there.stable === there.end) {
+    difference ??= `the transaction at offset ${here.stable} is open only here`
+  }
   difference ??= reported?.stopped ?? null
   return { records, difference, notCompared: Math.max(0, there.end - Math.max(start, end)) }
 }
 
 async function boundsOf(cluster: Cluster, { topic, partition }: TopicPartition) {
-  const [[start], [stable], [end]] = await Promise.all([
+  // The end first, so that the last stable offset reflects every marker below it.
+  const [end] = await findOffsets(cluster, [{ topic, partition, at: 'end' }])
+  const [[start], [stable]] = await Promise.all([
     findOffsets(cluster, [{ topic, partition, at: 'beginning' }]),
     findOffsets(cluster, [{ topic, partition, at: 'end' }], undefined, 'read_committed'),
-    findOffsets(cluster, [{ topic, partition, at: 'end' }]),
   ])
   return { start: start!.offset, stable: stable!.offset, end: end!.offset }
 }

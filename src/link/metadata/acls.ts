@@ -45,24 +45,19 @@ const isWriteFence = (acl: AccessRule): boolean =>
   acl.principal === 'User:*' &&
   acl.host === WILDCARD
 
-/** Whether applications that have moved here may depend on it. */
-const concernsPromoted = (acl: AccessRule, promoted: readonly string[]): boolean =>
-  promoted.some(
-    (resourceName) =>
-      !isOnTopics(acl) ||
-      takesPattern(
-        { resourceName, patternType: PatternType.match },
-        acl.patternType,
-        acl.resourceName,
-      ),
-  )
+const isOnOneTopic = (acl: AccessRule): boolean =>
+  isOnTopics(acl) && acl.patternType === PatternType.literal && acl.resourceName !== WILDCARD
 
-function whyUnenforceable(acl: AccessRule): string | undefined {
-  if (acl.host.includes('/')) return 'address ranges are not supported'
-  return (
-    ruleProblem(acl) ??
-    (/^(User|Token):/.test(acl.principal) ? undefined : 'no client has this type of principal')
-  )
+const covers = (acl: AccessRule, resourceName: string): boolean =>
+  takesPattern({ resourceName, patternType: PatternType.match }, acl.patternType, acl.resourceName)
+
+/** Whether some resource falls under both. */
+const overlap = (a: AccessRule, b: AccessRule): boolean =>
+  a.resourceType === b.resourceType && (covers(a, b.resourceName) || covers(b, a.resourceName))
+
+function whyMatchesNobody({ host, principal }: AccessRule): string | undefined {
+  if (host.includes('/')) return 'address ranges are not supported'
+  return /^(User|Token):/.test(principal) ? undefined : 'no client has this type of principal'
 }
 
 /** Undefined: the cluster has no authorizer. */
@@ -95,18 +90,17 @@ export async function syncAcls(
   }
   const ledger = await Ledger.read(scope, 'acl')
   const [there, here] = [new Set(source.map(keyOf)), new Set(present.map(keyOf))]
-  const changeable = (acls: readonly AccessRule[], difference: string): AccessRule[] =>
-    acls.filter((acl) => {
-      if (!concernsPromoted(acl, promoted)) return true
-      notes.push(
-        `ACL "${ruleText(acl)}" ${difference}; it may concern promoted topics, so the link leaves that to you`,
-      )
-      return false
-    })
   const missing = wanted.filter((acl) => !here.has(keyOf(acl)))
-  const added = changeable(missing, 'is only in the source')
   const revoked = present.filter((acl) => !there.has(keyOf(acl)) && ledger.has(keyOf(acl)))
-  const removed = changeable(revoked, 'was removed in the source')
+  const withheld = withheldOf({ missing, revoked }, promoted)
+  for (const acl of withheld) {
+    const difference = there.has(keyOf(acl)) ? 'is only in the source' : 'was removed in the source'
+    notes.push(
+      `ACL "${ruleText(acl)}" ${difference}; since topics are promoted, the link leaves that to you`,
+    )
+  }
+  const added = missing.filter((acl) => !withheld.has(acl))
+  const removed = revoked.filter((acl) => !withheld.has(acl))
   if (!dryRun) {
     await ledger.add(added.map(keyOf))
     // In this order, no request is allowed meanwhile that both the old and the new ACLs deny.
@@ -120,22 +114,41 @@ export async function syncAcls(
   return { count: wanted.length - missing.length + added.length, notes }
 }
 
+/** The changes that could affect applications which have moved here, and those that would grant too much without them. */
+function withheldOf(
+  { missing, revoked }: Record<'missing' | 'revoked', readonly AccessRule[]>,
+  promoted: readonly string[],
+): ReadonlySet<AccessRule> {
+  const concernsPromoted = (acl: AccessRule): boolean =>
+    promoted.some((topic) => !isOnTopics(acl) || covers(acl, topic))
+  const restrictions = [...missing.filter(isDeny), ...revoked.filter(isAllow)].filter(
+    concernsPromoted,
+  )
+  const grants = [...missing.filter(isAllow), ...revoked.filter(isDeny)].filter(
+    (acl) => concernsPromoted(acl) || restrictions.some((other) => overlap(acl, other)),
+  )
+  return new Set([...restrictions, ...grants])
+}
+
 function wantedOf(
   source: readonly AccessRule[],
   { includesTopic }: LinkScope,
 ): { wanted: AccessRule[]; notes: string[] } {
   const notes: string[] = []
+  const wideAllows = source.filter((acl) => isAllow(acl) && !isOnOneTopic(acl))
   const wanted = source.filter((acl) => {
-    const isOneTopic =
-      isOnTopics(acl) && acl.patternType === PatternType.literal && acl.resourceName !== WILDCARD
-    if (isOneTopic && !includesTopic(acl.resourceName)) return false
-    const problem = whyUnenforceable(acl)
-    if (problem !== undefined && isDeny(acl)) {
-      throw new LinkError(`the source's ACL "${ruleText(acl)}" can't be enforced here: ${problem}`)
-    }
-    const reason = isWriteFence(acl) ? 'it would stop the producers here too' : problem
-    if (reason !== undefined) notes.push(`ACL "${ruleText(acl)}" is not copied: ${reason}`)
-    return reason === undefined
+    const isException = (): boolean =>
+      isDeny(acl) && wideAllows.some((allow) => overlap(acl, allow))
+    if (isOnOneTopic(acl) && !includesTopic(acl.resourceName) && !isException()) return false
+    const name = `ACL "${ruleText(acl)}"`
+    const unmatched = whyMatchesNobody(acl)
+    const problem = ruleProblem(acl) ?? (isDeny(acl) ? unmatched : undefined)
+    if (problem !== undefined)
+      throw new LinkError(`the source's ${name} can't be enforced here: ${problem}`)
+    // It is copied all the same, because allow.everyone.if.no.acl.found would open a resource without ACLs.
+    if (unmatched !== undefined) notes.push(`${name} allows nobody here: ${unmatched}`)
+    if (isWriteFence(acl)) notes.push(`${name} is not copied: it would stop the producers here too`)
+    return !isWriteFence(acl)
   })
   return { wanted, notes }
 }
