@@ -43,6 +43,9 @@ export const truststoreHint = (flag = FLAGS.config): string =>
 
 function requestText({ fault, message }: RequestError, attempt: Attempt): string {
   const { where, isConnected, usesTls, usesSasl, flags = FLAGS } = attempt
+  if (!isConnected && /malformed response|no version of Metadata/.test(message) && !usesTls) {
+    return `${message} (is that a broker's plaintext listener, and not its HTTP, controller or TLS port?)`
+  }
   if (fault === 'lost' && !isConnected && !usesSasl) {
     return (
       `${message} (if the listener requires SASL, use ${flags.config} FILE with security.protocol=SASL_SSL or SASL_PLAINTEXT, ` +

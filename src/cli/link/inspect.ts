@@ -14,6 +14,8 @@ import {
   type LinkWorld,
   type LinkPart,
   topicFilter,
+  unmatchedPatterns,
+  warnOfUnmatched,
   withBothClusters,
   withDestination,
 } from './options.ts'
@@ -30,6 +32,8 @@ export function checkAction(world: LinkWorld, given: LinkGiven): Promise<void> {
   return withBothClusters(world, given, async (scope) => {
     const checker = new LinkCheck(scope)
     const topics = await checker.topics()
+    for (const text of await unmatchedPatterns(given, 'topic', scope.source)) checker.problem(text)
+    for (const text of await unmatchedPatterns(given, 'exclude', scope.source)) checker.warn(text)
     const groups = copies(given, 'groups') ? await checker.groups() : null
     const counts: Record<LinkPart, number | null> = {
       groups,
@@ -125,12 +129,14 @@ export function statusAction(world: LinkWorld, given: LinkGiven): Promise<void> 
           ),
       remarksText('Problems', problemsOf(topics)),
       ...new Set(topics.map(({ state }) => ADVICE[state] ?? '')),
+      'Source topics that could not be linked are not listed here; "chronik link check" names them.',
     ])
   })
 }
 
 export function verifyAction(world: LinkWorld, given: LinkGiven): Promise<void> {
   return withBothClusters(world, given, async (scope) => {
+    await warnOfUnmatched(world, given, scope.source)
     const topics = await verifyLink(scope, (done, total) =>
       world.progress?.(`${done} of ${total} partitions`),
     )

@@ -5,12 +5,14 @@ import { Failure, usage } from '../../base/failure.ts'
 import { parseAddresses } from '../../base/given-values.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { LINK_LEDGER_TOPIC } from '../../base/link-status.ts'
+import { listTopics } from '../../client/admin-topics.ts'
 import { RequestError } from '../../client/client-error.ts'
 import { Cluster } from '../../client/cluster.ts'
 import { LinkError } from '../../link/link-types.ts'
 import type { LinkScope } from '../../link/metadata/scope.ts'
 import { fetch } from '../../protocol/messages/fetch.ts'
 import { describeCluster } from '../../protocol/messages/describe-cluster.ts'
+import { describeLinksApi } from '../../protocol/messages/link.ts'
 import { type AdminAccess, withHttp } from '../admin-client.ts'
 import type { BackupWorld } from '../backup-options.ts'
 import {
@@ -83,6 +85,35 @@ export function topicFilter({ topic = ['*'], exclude = [] }: LinkGiven): (name: 
   return (name) => name !== LINK_LEDGER_TOPIC && included.test(name) && !excluded.test(name)
 }
 
+/** A message for each pattern of the option that matches no topic of the source. */
+export async function unmatchedPatterns(
+  given: LinkGiven,
+  option: 'topic' | 'exclude',
+  source: Cluster,
+): Promise<string[]> {
+  const patterns = given[option]?.flatMap((text) => text.split(',')) ?? []
+  const topics = patterns.length === 0 ? [] : await listTopics(source)
+  return patterns.flatMap((text) => {
+    const pattern = patternOf([text], `--${option}`)
+    if (topics.some(({ name }) => pattern.test(name))) return []
+    const hint = text.includes('.*')
+      ? `; it is not a regular expression, so try '${text.replaceAll('.*', '*')}'`
+      : ''
+    return `--${option} '${text}' matches no topic of the source${hint}`
+  })
+}
+
+export async function warnOfUnmatched(
+  world: LinkWorld,
+  given: LinkGiven,
+  source: Cluster,
+): Promise<void> {
+  for (const option of ['topic', 'exclude'] as const) {
+    for (const message of await unmatchedPatterns(given, option, source))
+      world.say(`warning: ${message}`)
+  }
+}
+
 function patternOf(texts: readonly string[], flag: string): RegExp {
   const patterns = texts.flatMap((text) => text.split(',')).map((text) => text.trim())
   const wrong = patterns.find((text) => !/^[\w.*-]+$/.test(text) || text.startsWith('.*'))
@@ -142,6 +173,13 @@ export async function withBothClusters<T>(
       if ((await destination.refresh([])).clusterId === sourceClusterId) {
         throw usage(
           '--from and --bootstrap lead to the same cluster; --bootstrap names the Chronik cluster that receives the copy',
+        )
+      }
+      const connection = await destination.anyConnection()
+      if (connection.versionOf(describeLinksApi) === undefined) {
+        throw new Failure(
+          `${hostPort(connection.address)} is not a Chronik node that supports links; are --from and --bootstrap swapped? ` +
+            'Otherwise upgrade it',
         )
       }
       const includesGroup = (): boolean => copies(given, 'groups')

@@ -14,7 +14,13 @@ import { bytesText, plural } from '../amounts.ts'
 import { serveMetrics } from '../metrics-listener.ts'
 import { parseRate } from '../scaling/moving.ts'
 import { type SyncedPart, metadataParts, syncPart } from './metadata.ts'
-import { copies, type LinkGiven, type LinkWorld, withBothClusters } from './options.ts'
+import {
+  copies,
+  type LinkGiven,
+  type LinkWorld,
+  warnOfUnmatched,
+  withBothClusters,
+} from './options.ts'
 import { PROGRESS_INTERVAL_MS, LinkProgressReport } from './progress.ts'
 
 export interface StartGiven extends LinkGiven {
@@ -65,6 +71,7 @@ export function linkOptionsOf(world: LinkWorld, given: LinkGiven, scope: LinkSco
 export function startAction(world: LinkWorld, given: StartGiven): Promise<void> {
   const bytesPerSecondMax = parseRate(given.rate ?? 'off', '--rate') ?? undefined
   return withBothClusters(world, given, async (scope) => {
+    await warnOfUnmatched(world, given, scope.source)
     const options = linkOptionsOf(world, given, scope)
     const link = new LinkRun({ ...options, bytesPerSecondMax })
     const warn = warningsTo(options.log)

@@ -24,6 +24,7 @@ import {
   type LinkGiven,
   type LinkWorld,
   topicFilter,
+  warnOfUnmatched,
   withBothClusters,
   withDestination,
 } from './options.ts'
@@ -67,6 +68,7 @@ export function promoteAction(
   const quietMs = positive(given.quietSeconds, '--quiet-seconds') * 1000
   const timeoutMs = positive(given.wait, '--wait') * 1000 + quietMs
   return withBothClusters(world, given, async (scope) => {
+    await warnOfUnmatched(world, given, scope.source)
     const { linked } = await topicPhases(scope)
     const chosen = linked.filter(scope.includesTopic)
     const parts = chosen.length === 0 ? [] : await followedParts(given, scope)
@@ -214,7 +216,8 @@ async function finish(
   await print(world, given, { promoted, alreadyPromoted, groups, missing, warnings }, [
     promoted.length === 0
       ? ''
-      : `Promoted ${plural(promoted.length, 'topic')}${offsets}: ${namesText(promoted)}.\nRestart their clients with this cluster's address.`,
+      : `Promoted ${plural(promoted.length, 'topic')}${offsets}: ${namesText(promoted)}.\n` +
+        "Restart their clients with this cluster's address.",
     alreadyPromoted.length === 0 ? '' : `Already promoted: ${namesText(alreadyPromoted)}.`,
     remarksText('May be missing here', missing),
     remarksText('Warnings', warnings),
