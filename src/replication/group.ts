@@ -6,7 +6,6 @@ import type { LeaderEpoch, LogId, NodeId, Offset } from '../base/brand.ts'
 import { comparePositions } from '../base/position.ts'
 import type { Voter } from '../base/voter.ts'
 import { VoterSet } from '../base/voter-set.ts'
-import { eventsOfLoss, lossStateOf } from '../raft/accepted-loss.ts'
 import { Raft } from '../raft/raft.ts'
 import type { Effects, RaftEvent } from '../raft/events.ts'
 import type { AppendRequest, InstallRequest } from '../raft/messages.ts'
@@ -20,6 +19,7 @@ import type { GroupMessage, WireBatch } from './group-codec.ts'
 import { GroupCatchUp } from './group-catch-up.ts'
 import { GroupClaims } from './group-claims.ts'
 import type { GroupListener } from './group-listener.ts'
+import { acceptanceEvents, lossReportOf } from './group-loss.ts'
 import type { GroupNode, GroupOptions } from './group-node.ts'
 import { GroupPeers } from './group-peers.ts'
 import { GroupSender } from './group-sender.ts'
@@ -217,9 +217,7 @@ export class RaftGroup {
 
   /** For an operator who may have to accept loss. */
   get lossState(): ReplicaReport {
-    const state = lossStateOf(this.#raft, this.stored)
-    const sets = this.stored.epochs.entries.at(-1)?.voters?.sets
-    return sets === undefined ? state : { ...state, sets }
+    return lossReportOf(this)
   }
 
   /**
@@ -227,15 +225,8 @@ export class RaftGroup {
    * repeated.
    */
   acceptLoss(term: LeaderEpoch, voters?: readonly Voter[]): boolean {
-    const { nodeId, store } = this.#node
-    const alone = [{ nodeId, directoryId: store.directoryId }]
-    const configured = voters && { voters: new VoterSet(voters.length > 0 ? voters : alone) }
-    const events = eventsOfLoss(this.#raft, this.stored, {
-      term,
-      nowMs: this.#now(),
-      ...configured,
-    })
-    for (const event of events) this.#step(event as RaftEvent<WireBatch>)
+    const events = acceptanceEvents(this, this.#node, term, voters)
+    for (const event of events) this.#step(event)
     return events.length > 0 && !this.#raft.suspect
   }
 
