@@ -52,6 +52,7 @@ export class KeyedLoad {
   #unfetchedRecords = 0
   #onAllFetched: (() => void) | undefined
   #isClosed = false
+  readonly #failure = Promise.withResolvers<never>()
 
   private constructor(options: LoadOptions, cluster: Cluster, topic: TopicInfo, id: number) {
     this.#options = options
@@ -78,13 +79,17 @@ export class KeyedLoad {
       load.#leaders.push({ connection: await cluster.connectionTo(node), partitions })
       const connection = await cluster.connectionTo(node, cluster.openLane())
       load.#consume({ connection, partitions }).catch((error: unknown) => {
-        if (!load.#isClosed) throw error
+        if (!load.#isClosed) load.#failure.reject(error)
       })
     }
     return load
   }
 
-  async run(appends: number): Promise<LoadResult> {
+  run(appends: number): Promise<LoadResult> {
+    return Promise.race([this.#run(appends), this.#failure.promise])
+  }
+
+  async #run(appends: number): Promise<LoadResult> {
     const result = (this.#result = emptyResult())
     const startMs = performance.now()
     if (this.#options.rate > 0) {
@@ -112,7 +117,7 @@ export class KeyedLoad {
     while (this.#result.appends < appends) {
       if (dueMs > performance.now()) await sleep(dueMs - performance.now())
       dueMs += stepMs * this.#leaders.length
-      inFlight.push(this.#produce(this.#leaders[index]!))
+      inFlight.push(this.#produce(this.#leaders[index]!).catch(this.#failure.reject))
       if (inFlight.length === IN_FLIGHT_MAX) await inFlight.shift()
     }
     await Promise.all(inFlight)
