@@ -56,7 +56,7 @@ export function linkStatusOf(
     reportedAtMs,
     problems: partitions.flatMap(({ index: partition, stopped, missed, mayLackTombstones }) =>
       [
-        ...(stopped === null ? [] : [stopped]),
+        ...(stopped === null || link.phase === LinkPhase.promoted ? [] : [stopped]),
         ...(missed === 0 ? [] : [`the source deleted ${missed} offsets before they were copied`]),
         ...(mayLackTombstones ? [LACKS_TOMBSTONES] : []),
       ].map((message) => ({ partition, message })),

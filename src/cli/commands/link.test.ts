@@ -69,6 +69,9 @@ test('check, start, verify, promote and failover, with ACLs and schemas', async 
   await source.run('schema register two - --type avro', { input: ['"long"'] })
   await source.run('acl add --user * --deny write --topic *')
   assert.match(await run(`link promote ${from} --yes`, { exit: 2 }), /give --from-registry/)
+  for (const command of [source.run, run]) await command('topic create taken --partitions 1')
+  assert.match(await run(`link promote ${all} --yes`, { exit: 1 }), /taken: not linked/)
+  await source.run('topic delete taken --yes')
   const promote = `link promote ${all} --topic ord* --quiet-seconds 0.01`
   await run(promote, { answer: false, exit: 1 })
   assert.match(
@@ -89,8 +92,12 @@ test('check, start, verify, promote and failover, with ACLs and schemas', async 
   )
   assert.match(
     await run(`link verify ${from}`, { exit: 1 }),
-    /orders +3 +0 +equal\n[^]*logs-0: the copy ends at offset 2, and the source at 3/,
+    /orders +3 +0 +equal\n[^]*logs-0: offsets 2 to 2 are only in the source/,
   )
+  assert.match(await run(`link promote ${from}`), /logs-0: offsets 2 to 2/)
+  const late = await source.run('consume logs --partition 0 --from 2 --json --until-end --quiet')
+  await run('produce logs --json', { input: [late] })
+  assert.equal(await run('consume logs --until-end --quiet'), 'a\nb\nc\n')
 })
 
 test('what cannot be linked is refused with the reason', async (t) => {

@@ -6,6 +6,7 @@ import { positive } from '../../base/given-values.ts'
 import { linkStatusOf } from '../../base/link-status.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { userWarnings } from '../../link/inspect/check.ts'
+import { findLeftBehind } from '../../link/inspect/left-behind.ts'
 import {
   type LinkedTopic,
   type Obstacle,
@@ -40,7 +41,7 @@ import {
 import { holdsRegistry, releaseRegistry } from './schemas.ts'
 import { linkOptionsOf } from './start.ts'
 import { describeLinks } from '../../link/link-state.ts'
-import { isLinked } from '../../base/topic-link.ts'
+import { isLinked, LinkPhase } from '../../base/topic-link.ts'
 
 export interface SwitchGiven extends LinkGiven {
   readonly yes?: boolean
@@ -57,7 +58,7 @@ const ADVICE: Readonly<Record<Obstacle['kind'], string>> = {
   behind: 'Wait until "chronik link status" shows no lag.',
   stopped:
     'Delete a stopped topic here to copy it again, or keep it as it is with "chronik link failover --topic NAME".',
-  'not-linked': 'Check --from, or leave those topics out with --exclude.',
+  'not-linked': 'Leave topics that are not linked to this source out with --exclude.',
 }
 
 export function promoteAction(
@@ -72,7 +73,11 @@ export function promoteAction(
     const { linked } = await topicPhases(scope)
     const chosen = linked.filter(scope.includesTopic)
     const parts = chosen.length === 0 ? [] : await followedParts(given, scope)
+    const { notLinked, shadowed, late } = await findLeftBehind(scope)
+    if (chosen.length > 0 && shadowed.length > 0)
+      await refuse(world, given, new PromotionRefused(shadowed))
     if (given.yes !== true && chosen.length > 0) {
+      if (notLinked.length > 0) world.say(`warning: never linked: ${namesText(notLinked)}`)
       await confirm(world, {
         question: `Stop copying ${namesText(chosen)}, and accept writes here?`,
         command,
@@ -82,6 +87,8 @@ export function promoteAction(
     const notes = chosen.length === 0 ? [] : await userWarnings(scope)
     const chosenNames = new Set(chosen)
     const chosenScope = { ...scope, includesTopic: (name: string) => chosenNames.has(name) }
+    if (chosen.length > 0)
+      world.say('waiting until the source is quiet and copied; if interrupted, repeat this command')
     const result = await promote({
       ...{ ...linkOptionsOf(world, given, scope), quietMs, timeoutMs },
       beforeRelease: async () => {
@@ -94,9 +101,9 @@ export function promoteAction(
       .finally(() => world.progress?.(''))
       .catch((error: unknown) => refuse(world, given, error))
     await finish(world, given, scope.destination, {
-      result,
+      result: { ...result, notLinked: [...new Set([...notLinked, ...result.notLinked])] },
       notes: notes.map(general),
-      missing: result.late,
+      missing: [...late, ...result.late],
     })
     if (result.late.length > 0) {
       throw new Failure(
@@ -196,7 +203,10 @@ async function finish(
   { result, notes, missing }: Outcome,
 ): Promise<void> {
   const { groups } = result
-  const statuses = result.promoted.map((link) => linkStatusOf(link, world.env.clock.nowMs()))
+  // As they were just before, with the reasons of stopped partitions.
+  const statuses = result.promoted.map((link) =>
+    linkStatusOf({ ...link, phase: LinkPhase.promoting }, world.env.clock.nowMs()),
+  )
   const promoted = statuses.map(({ topic }) => topic)
   const alreadyPromoted = result.alreadyPromoted.map(({ name }) => name)
   const warnings = [

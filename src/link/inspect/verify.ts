@@ -14,6 +14,7 @@ import { isCompacted } from '../metadata/config-translation.ts'
 import type { LinkScope } from '../metadata/scope.ts'
 import { mapConcurrently, storedBatches } from './batch-reader.ts'
 import { compareLogs, type Comparison } from './compare-logs.ts'
+import { lateText } from './left-behind.ts'
 
 export interface VerifiedTopic {
   readonly topic: string
@@ -130,7 +131,8 @@ async function comparePartition(
           () => [storedBatches(source, subject, start), storedBatches(destination, subject, start)],
           { ...subject, start, end },
         )
-  if (copiedEnd > there.end || (isPromoted && copiedEnd < there.end)) {
+  if (isPromoted && copiedEnd < there.end) difference ??= lateText(copiedEnd, there.end)
+  if (copiedEnd > there.end) {
     difference ??= `the copy ends at offset ${copiedEnd}, and the source at ${there.end}`
   }
   if (!isPromoted && here.start > there.start) {

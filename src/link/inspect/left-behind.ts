@@ -1,0 +1,63 @@
+// What the source has of the chosen topics that no promotion will bring here.
+
+import { isLinked } from '../../base/topic-link.ts'
+import { listTopics } from '../../client/admin-topics.ts'
+import { findOffsets } from '../../client/partition-offsets.ts'
+import { ZERO_UUID } from '../../protocol/schema.ts'
+import { describeLinks } from '../link-state.ts'
+import type { Obstacle } from '../link-types.ts'
+import type { LinkScope } from '../metadata/scope.ts'
+
+export interface LeftBehind {
+  readonly notLinked: readonly string[]
+  /** Those of `notLinked` whose clients would find another topic under the name. */
+  readonly shadowed: readonly Obstacle[]
+  /** Records beyond the copies of promoted topics. */
+  readonly late: readonly Obstacle[]
+}
+
+export const lateText = (copiedEnd: number, sourceEnd: number): string =>
+  `offsets ${copiedEnd} to ${sourceEnd - 1} are only in the source, written after the promotion or lost in a failover`
+
+/** Throws LinkError and the client's errors. */
+export async function findLeftBehind({
+  source,
+  destination,
+  includesTopic,
+}: LinkScope): Promise<LeftBehind> {
+  const existing = new Set((await listTopics(destination)).map(({ name }) => name))
+  // After the topics, so that one which the link creates meanwhile is not taken for another.
+  const links = new Map((await describeLinks(destination)).map((link) => [link.name, link]))
+  const chosen = (await listTopics(source)).filter(
+    ({ name, internal }) => !internal && includesTopic(name),
+  )
+  const notLinked = chosen.map(({ name }) => name).filter((name) => !links.has(name))
+  const promoted = chosen.flatMap(({ name: topic, topicId, partitions }) => {
+    const link = links.get(topic)
+    if (link === undefined || isLinked(link) || ![topicId, ZERO_UUID].includes(link.sourceTopicId))
+      return []
+    return partitions
+      .filter(({ leader }) => leader >= 0)
+      .map(({ partition }) => ({
+        topic,
+        partition,
+        at: 'end' as const,
+        end: link.partitions.get(partition)?.end ?? 0,
+      }))
+  })
+  const ends = await findOffsets(source, promoted)
+  const message =
+    'not linked, because this cluster has another topic of that name; delete it here to link it'
+  return {
+    notLinked,
+    shadowed: notLinked
+      .filter((topic) => existing.has(topic))
+      .map((topic) => ({ kind: 'not-linked', topic, partition: null, message })),
+    late: promoted.flatMap(({ topic, partition, end }, i) => {
+      const { offset } = ends[i]!
+      return offset > end
+        ? { kind: 'written', topic, partition, message: lateText(end, offset) }
+        : []
+    }),
+  }
+}
