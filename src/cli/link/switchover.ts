@@ -5,6 +5,7 @@ import { Failure, usage } from '../../base/failure.ts'
 import { positive } from '../../base/given-values.ts'
 import { linkStatusOf } from '../../base/link-status.ts'
 import type { Cluster } from '../../client/cluster.ts'
+import { STOPPED_ADVICE } from '../../link/copy/partition-copy.ts'
 import { userWarnings } from '../../link/inspect/check.ts'
 import { findLeftBehind } from '../../link/inspect/left-behind.ts'
 import {
@@ -57,9 +58,15 @@ const ADVICE: Readonly<Record<Obstacle['kind'], string>> = {
   consumed: "Stop the source's consumers.",
   behind: 'Wait until "chronik link status" shows no lag.',
   stopped:
-    'Delete a stopped topic here to copy it again, or keep it as it is with "chronik link failover --topic NAME".',
+    'A stopped topic may hold records that the source has lost: keep it with "chronik link failover --topic NAME", or --exclude it.',
   'not-linked': 'Leave topics that are not linked to this source out with --exclude.',
 }
+
+/** A stop reason suggests deleting the topic here, which by now may be the only copy. */
+const withoutAdvice = <T extends TopicRemark>(remark: T): T => ({
+  ...remark,
+  message: remark.message.replace(`. ${STOPPED_ADVICE}`, ''),
+})
 
 export function promoteAction(
   world: LinkWorld,
@@ -137,7 +144,7 @@ async function followedParts(given: LinkGiven, scope: LinkScope): Promise<Synced
 
 async function refuse(world: LinkWorld, given: LinkGiven, error: unknown): Promise<never> {
   if (!(error instanceof PromotionRefused)) throw error
-  const { obstacles } = error
+  const obstacles = error.obstacles.map(withoutAdvice)
   if (given.json === true) await print(world, given, { promoted: [], obstacles }, [])
   const advice = [
     ...new Set(obstacles.map(({ kind }) => ADVICE[kind])),
@@ -210,7 +217,7 @@ async function finish(
   const promoted = statuses.map(({ topic }) => topic)
   const alreadyPromoted = result.alreadyPromoted.map(({ name }) => name)
   const warnings = [
-    ...problemsOf(statuses),
+    ...problemsOf(statuses).map(withoutAdvice),
     ...result.aborted.map(({ topic, partition, transactions }) => ({
       topic,
       partition,
