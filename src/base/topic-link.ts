@@ -14,6 +14,7 @@ export interface TopicLink {
   readonly sequence: number
   /** A `LinkPhase`. */
   readonly phase: number
+  readonly createdAtMs: number
   /** When the current generation last reported, by the controller's clock. */
   readonly reportedAtMs: number
   /** Its next report is due within this time; 0 once it has released the topic. */

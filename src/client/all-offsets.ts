@@ -27,6 +27,12 @@ export interface CommittedOfGroup {
   }[]
 }
 
+interface OffsetsOptions {
+  readonly requireStable?: boolean
+  /** Gets each group that the user may list but not describe, which is then left out. Without it, such a group is an error. */
+  readonly onUnauthorized?: (groupId: string) => void
+}
+
 export const UNSTABLE_OFFSET = -1
 
 /** Since it, several groups are asked for at once. */
@@ -44,12 +50,12 @@ const NODE_MS_MAX = 5_000
  */
 export async function allCommitted(
   cluster: Cluster,
-  { requireStable = false } = {},
+  options: OffsetsOptions = {},
 ): Promise<CommittedOfGroup[]> {
   const { nodes } = await cluster.refresh([])
   let failure: unknown
   const asked = nodes.map((node) =>
-    unlessSlow(cluster.env.timers, committedAt(cluster, node, requireStable), NODE_MS_MAX).catch(
+    unlessSlow(cluster.env.timers, committedAt(cluster, node, options), NODE_MS_MAX).catch(
       (error: unknown) => void (failure = error),
     ),
   )
@@ -68,7 +74,7 @@ export async function allCommitted(
 async function committedAt(
   cluster: Cluster,
   node: NodeInfo,
-  requireStable: boolean,
+  options: OffsetsOptions,
 ): Promise<{ readonly list: GroupsOfNode; readonly committed: readonly CommittedOfGroup[] }> {
   const connection = await cluster.connectionTo(node)
   await checkSeesAll(connection)
@@ -78,8 +84,8 @@ async function committedAt(
     const some = list.groups.slice(i, i + GROUPS_AT_ONCE)
     const shared = some.filter(isShareGroup).map(({ groupId }) => groupId)
     const others = some.filter((group) => !isShareGroup(group)).map(({ groupId }) => groupId)
-    if (shared.length > 0) committed.push(...(await startOffsetsOf(connection, shared)))
-    if (others.length > 0) committed.push(...(await committedBy(connection, others, requireStable)))
+    if (shared.length > 0) committed.push(...(await startOffsetsOf(connection, shared, options)))
+    if (others.length > 0) committed.push(...(await committedBy(connection, others, options)))
   }
   return { list, committed }
 }
@@ -127,10 +133,11 @@ async function fetchOffsets(
 async function committedBy(
   connection: BrokerConnection,
   groupIds: readonly string[],
-  requireStable: boolean,
+  options: OffsetsOptions,
 ): Promise<CommittedOfGroup[]> {
+  const { requireStable = false } = options
   const groups = await fetchOffsets(connection, groupIds, requireStable)
-  return groups.filter(stillExists).map(({ groupId: group, topics, errorCode }) => {
+  return readable(groups, options).map(({ groupId: group, topics, errorCode }) => {
     throwIfError(errorCode, `offsets of group ${group}`)
     for (const { name, partitions } of topics) {
       for (const one of partitions) {
@@ -159,11 +166,12 @@ async function committedBy(
 async function startOffsetsOf(
   connection: BrokerConnection,
   groupIds: readonly string[],
+  options: OffsetsOptions,
 ): Promise<CommittedOfGroup[]> {
   const { groups } = await connection.request(describeShareGroupOffsets, () => ({
     groups: groupIds.map((groupId) => ({ groupId, topics: null })),
   }))
-  return groups.filter(stillExists).map(({ groupId: group, topics, errorCode, errorMessage }) => {
+  return readable(groups, options).map(({ groupId: group, topics, errorCode, errorMessage }) => {
     throwIfError(errorCode, `offsets of share group ${group}`, errorMessage)
     return {
       group,
@@ -178,6 +186,18 @@ async function startOffsetsOf(
         }),
       })),
     }
+  })
+}
+
+function readable<Group extends { readonly groupId: string; readonly errorCode: number }>(
+  groups: readonly Group[],
+  { onUnauthorized }: OffsetsOptions,
+): Group[] {
+  return groups.filter((group) => {
+    if (onUnauthorized === undefined || group.errorCode !== ErrorCode.GROUP_AUTHORIZATION_FAILED)
+      return stillExists(group)
+    onUnauthorized(group.groupId)
+    return false
   })
 }
 

@@ -115,6 +115,7 @@ function create(state: MetadataState, change: LinkChange, context: Context): Dec
   const { changes } = stored(response.topicId, {
     ...{ sourceClusterId, sourceTopicId, generation: 0, sequence: 0, phase: LinkPhase.linked },
     ...{ reportedAtMs: Math.floor(context.nowMs), leaseMs: 0, caughtUpAtMs: -1 },
+    createdAtMs: Math.floor(context.nowMs),
   })
   return { changes: [...created.changes, ...changes], response }
 }

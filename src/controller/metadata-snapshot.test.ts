@@ -213,6 +213,7 @@ const LINK = {
     phase: 0,
   },
   ...{ reportedAtMs: 1_767_225_600_000, leaseMs: 12_000, caughtUpAtMs: 1_767_225_599_000 },
+  createdAtMs: 1_767_225_000_000,
 } as const
 const LINKED_PARTITION = {
   ...{ index: 0, end: 2 ** 40, sourceEnd: 2 ** 41, missed: 5, mayLackTombstones: true },

@@ -29,6 +29,7 @@ export class LinkRun {
   readonly #quietLog: QuietLog
   readonly #waiting = new Waiting()
   readonly #end = Promise.withResolvers<void>()
+  #unreadableGroups = new Map<string, string>()
   #isReportDue = false
   #isOver = false
 
@@ -58,7 +59,7 @@ export class LinkRun {
       skippedTopics: new Map(this.#discovery.problems),
       promotedTopics: this.#discovery.promoted.size,
       groups: outcome.copied,
-      skippedGroups: outcome.skipped,
+      skippedGroups: new Map([...outcome.skipped, ...this.#unreadableGroups]),
     }
   }
 
@@ -115,7 +116,12 @@ export class LinkRun {
     // Taken first: a generation that is claimed later must not write these offsets over its predecessor's newer ones.
     const { partitions } = this.copier
     if (partitions.length === 0) return
-    const committed = await allCommitted(source)
+    const unreadable = new Map<string, string>()
+    const committed = await allCommitted(source, {
+      onUnauthorized: (group) =>
+        unreadable.set(group, "the link's user lacks the Describe ACL on it in the source"),
+    })
+    this.#unreadableGroups = unreadable
     const readMs = source.env.clock.monotonicMs()
     const running = () =>
       partitions.filter(

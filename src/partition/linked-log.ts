@@ -162,8 +162,8 @@ export class LinkedLog {
   #withMissedMarkers(records: Uint8Array, logStart: number): Uint8Array {
     const { logEnd, role } = this.#options.log
     const gapEnd = nextOffsetAt(records, 0)
-    if (!isFillerAt(records, 0) || gapEnd > logStart) return records
-    const batches = this.#abortMarkers().slice(0, gapEnd - logEnd.offset)
+    if (!isFillerAt(records, 0) || logStart <= logEnd.offset) return records
+    const batches = this.#abortMarkers().slice(0, Math.min(gapEnd, logStart) - logEnd.offset)
     if (batches.length === 0) return records
     const next = asOffset(logEnd.offset + batches.length)
     if (next < gapEnd) batches.push(fillerBatch(next, asOffset(gapEnd - 1), role.epoch))

@@ -12,13 +12,14 @@ export const topicLink = define({
     const partitions = new Map(state.links.get(id)?.partitions)
     for (const partition of record.partitions) partitions.set(partition.index, partition)
     const { sourceClusterId, sourceTopicId, generation, sequence, phase } = record
-    const { reportedAtMs, leaseMs, caughtUpAtMs } = record
+    const { createdAtMs, reportedAtMs, leaseMs, caughtUpAtMs } = record
     const link = {
       sourceClusterId,
       sourceTopicId,
       generation,
       sequence,
       phase,
+      createdAtMs,
       reportedAtMs,
       leaseMs,
       caughtUpAtMs,

@@ -3,6 +3,7 @@
 import type { CommittedOfGroup } from '../../client/all-offsets.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import { Coordinator } from '../../client/coordinator.ts'
+import { fetchCommitted } from '../../client/group-offsets.ts'
 import { keyOf } from '../../client/partition-offsets.ts'
 import { findShareOffsets } from '../../client/share/admin-share-offsets.ts'
 import { ErrorCode, errorMessage, isRetriable } from '../../protocol/error-codes.ts'
@@ -22,6 +23,8 @@ const MOVED: ReadonlyMap<number, string> = new Map([
   [ErrorCode.OFFSET_OUT_OF_RANGE, 'it has read further in the destination than in the source'],
   [ErrorCode.GROUP_ID_NOT_FOUND, 'it is another type of group in the destination'],
 ])
+const BEHIND =
+  'it has active members in the destination, and would repeat or skip records: stop them during the promotion'
 
 interface CopiedOffset {
   readonly copy: PartitionCopy
@@ -35,6 +38,8 @@ interface GroupCopy {
   readonly written: WeakMap<PartitionCopy, CopiedOffset & { readonly atMs: number }>
   /** Of the last round. */
   errors: Set<number>
+  /** It has members in the destination, and a lower offset there than in the source. */
+  isBehind?: boolean
 }
 
 export class OffsetCopier {
@@ -48,7 +53,8 @@ export class OffsetCopier {
   /** Of the last round. `failed` are those of the skipped groups that have not moved to the destination. */
   get outcome(): { copied: number; skipped: Map<string, string>; failed: Map<string, string> } {
     const [skipped, failed] = [new Map<string, string>(), new Map<string, string>()]
-    for (const [groupId, { errors }] of this.#groups) {
+    for (const [groupId, { errors, isBehind }] of this.#groups) {
+      if (isBehind === true) failed.set(groupId, BEHIND)
       for (const code of errors) {
         skipped.set(groupId, MOVED.get(code) ?? errorMessage(code))
         if (!MOVED.has(code)) failed.set(groupId, errorMessage(code))
@@ -128,11 +134,30 @@ export class OffsetCopier {
           else if (code !== ErrorCode.FENCED_STATE_EPOCH) errors.add(code)
         }
       }
+      const hasMembers =
+        errors.has(ErrorCode.UNKNOWN_MEMBER_ID) || errors.has(ErrorCode.NON_EMPTY_GROUP)
+      group.isBehind =
+        hasMembers && (of.isShareGroup || (await this.#isBehind(of.group, group, due)))
     } catch (error) {
       if (!(error instanceof KafkaError) || error.retriable) throw error
       errors.add(error.code)
     }
     group.errors = errors
+  }
+
+  async #isBehind(
+    groupId: string,
+    { coordinator }: GroupCopy,
+    offsets: readonly CopiedOffset[],
+  ): Promise<boolean> {
+    const found = await fetchCommitted(
+      coordinator,
+      groupId,
+      null,
+      this.#options.destination.requestTimeoutMs,
+    )
+    const here = new Map(found.map((one) => [keyOf(one), one.offset]))
+    return offsets.some(({ copy, offset }) => (here.get(keyOf(copy)) ?? -1) < offset)
   }
 
   /** By `keyOf`. A share group does not record who set an offset, so the link compares before it writes. */

@@ -41,8 +41,6 @@ export class PartitionCopy implements Followed, Sendable {
   #logStart = 0
   readonly #before: PartitionLink
   #stopped: string | null
-  /** The longest lag at which the source had compacted unread records. */
-  #compactedLagMs = -1
   /** High watermarks that the copy has not reached, with the times at which they were current. */
   #goals: { readonly offset: number; readonly atMs: number }[] = []
   #failingSinceMs: number | undefined
@@ -83,14 +81,14 @@ export class PartitionCopy implements Followed, Sendable {
       ...{ index: this.partition, end, stopped, epochs, anchor },
       sourceEnd: isKnown ? Math.max(end, this.cursor.highWatermark) : this.#before.sourceEnd,
       missed: this.#before.missed + this.cursor.missed,
-      mayLackTombstones:
-        this.#before.mayLackTombstones || this.#compactedLagMs > this.owner.deleteRetentionMs,
+      mayLackTombstones: this.cursor.mayLackTombstones,
     }
   }
 
   open(end: number): void {
     this.queue = new WriteQueue(end, this.#before)
     this.cursor = new SourceCursor(this.queue, this.topicId)
+    this.cursor.mayLackTombstones = this.#before.mayLackTombstones
     this.isOpen = true
   }
 
@@ -108,12 +106,10 @@ export class PartitionCopy implements Followed, Sendable {
   take(fetched: FetchedPlace, askedMs: number): void {
     const { cursor, owner } = this
     const nowMs = owner.clock.monotonicMs()
-    const { compacted } = cursor
     this.#failingSinceMs = undefined
+    cursor.isOverdue =
+      nowMs - Math.max(this.copiedUpToMs, owner.behindSinceMs) > owner.deleteRetentionMs
     const isConfirmed = cursor.take(fetched, nowMs)
-    const behindMs = nowMs - Math.max(this.copiedUpToMs, owner.behindSinceMs)
-    if (cursor.compacted > compacted)
-      this.#compactedLagMs = Math.max(this.#compactedLagMs, behindMs)
     if (isConfirmed && cursor.problem === undefined) this.#confirm(askedMs)
   }
 

@@ -8,6 +8,7 @@ import type { BatchAnchor } from '../../base/topic-link.ts'
 import type { FetchedPlace, FetchPlace } from '../../client/fetch-session.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { BATCH_HEADER_BYTES } from '../../records/batch-header.ts'
+import { hasTransactionalBatch } from '../../records/markers.ts'
 import { matchesAnchor, scanFetched } from './source-batches.ts'
 import type { WriteQueue } from './write-queue.ts'
 
@@ -17,14 +18,19 @@ const PAUSE_MS = { withTopicId: 5_000, without: 1_000 }
 const STALE_LEADER_MS = 20_000
 const NO_BYTES = new Uint8Array(0)
 
+export const COMPACTED_UNREAD =
+  'the link lagged by more than delete.retention.ms, so the copy may lack tombstones and transaction markers'
+
 /** Times are on the monotonic clock. */
 export class SourceCursor {
   /** Why the source can't be followed any further. */
   problem: string | undefined
   /** Offsets that the source deleted before they were read. */
   missed = 0
-  /** Offsets whose records the source compacted away before they were read. */
-  compacted = 0
+  /** As in `PartitionLink`. */
+  mayLackTombstones = false
+  /** Unread records may have waited longer than `delete.retention.ms`. */
+  isOverdue = false
   highWatermark = -1
   logStart = 0
   readonly #queue: WriteQueue
@@ -137,6 +143,17 @@ export class SourceCursor {
       return false
     }
     const { runs, problem } = scanFetched(bytes, next)
+    const present = runs.reduce((sum, { records }) => sum + records, 0)
+    this.mayLackTombstones ||=
+      this.isOverdue &&
+      next > 0 &&
+      skipTo === undefined &&
+      next + present < (runs.at(-1)?.to ?? next)
+    // If an abort marker was missed, its producer's next marker would commit the aborted records.
+    if (this.mayLackTombstones && runs.some((run) => hasTransactionalBatch(run.bytes))) {
+      this.problem = COMPACTED_UNREAD
+      return false
+    }
     this.problem = problem
     for (const run of runs) queue.push(run)
     // A log start may lie inside a batch, so it ends the gap only if the log is empty.
@@ -144,11 +161,8 @@ export class SourceCursor {
       queue.push({ epoch: -1, to: highWatermark, bytes: NO_BYTES, records: 0, anchor: null })
     }
     if (queue.next === next) return skipTo === undefined
-    if (next > 0) {
-      const absent = queue.next - next - runs.reduce((sum, { records }) => sum + records, 0)
-      if (skipTo === undefined) this.compacted += absent
-      else this.missed += Math.min(absent, skipTo - next)
-    }
+    if (next > 0 && skipTo !== undefined)
+      this.missed += Math.min(queue.next - present, skipTo) - next
     this.#skipTo = undefined
     return true
   }

@@ -24,6 +24,7 @@ export class TopicCopy {
   lacksPartitions = false
   /** The generation is over. */
   isDropped = false
+  deleteRetentionMs = DELETE_RETENTION_MS
   #sequence = 0
   #copiedUpToMs = -Infinity
 
@@ -31,13 +32,13 @@ export class TopicCopy {
     this.link = link
     this.sourceTopicId = sourceTopicId
     this.clock = clock
-    const behindMs = link.caughtUpAtMs < 0 ? 0 : link.reportedAtMs - link.caughtUpAtMs
+    const behindMs = link.reportedAtMs - Math.max(link.caughtUpAtMs, link.createdAtMs)
     this.behindSinceMs = clock.monotonicMs() - behindMs
   }
 
-  get deleteRetentionMs(): number {
-    if (this.plan === undefined) return Infinity
-    return Number(this.plan.configs['delete.retention.ms'] ?? DELETE_RETENTION_MS)
+  /** Takes from the source's configs what the record path needs. */
+  learn({ configs }: TopicPlan): void {
+    this.deleteRetentionMs = Number(configs['delete.retention.ms'] ?? DELETE_RETENTION_MS)
   }
 
   /** The lag of the slowest partition that has not stopped; -1: this process has not caught up yet. */

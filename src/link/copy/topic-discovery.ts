@@ -68,6 +68,7 @@ export class TopicDiscovery {
       links = await this.#readLinks()
     }
     await this.#claim(source, links)
+    for (const [{ name }, plan] of planned) this.#copier.topics.get(name)?.learn(plan)
     await this.#update(planned)
   }
 
@@ -133,7 +134,11 @@ export class TopicDiscovery {
           : link.phase === LinkPhase.linked && isSameTopic(link.sourceTopicId, info)
       const topic = this.#copier.topics.get(name)
       const isNews = topic?.plan === undefined || topic.lacksPartitions
-      return isEligible && (isDue || (isNews && !this.problems.has(name)))
+      const isAboutToClaim =
+        topic === undefined &&
+        link?.sourceClusterId === source.clusterId &&
+        this.#claims.isDue(link)
+      return isEligible && (isDue || isAboutToClaim || (isNews && !this.problems.has(name)))
     })
     if (wanted.length === 0) return []
     const plans = await this.#options.planTopics(wanted)

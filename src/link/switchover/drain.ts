@@ -11,7 +11,7 @@ import {
   type PromoteOptions,
   PromotionRefused,
 } from '../link-types.ts'
-import type { SourceSample } from './source-watch.ts'
+import { type SourceSample, stoppedObstacle } from './source-watch.ts'
 
 const POLL_MS = 50
 const NOTIFY_MS = 2_000
@@ -96,7 +96,8 @@ export class Drain {
       message,
     })
     const copy = this.#run.copier.topics.get(topic)?.partitions[partition]
-    if (copy?.isStopped === true) return obstacle('stopped', copy.state.stopped!)
+    const stopped = copy && stoppedObstacle(topic, copy.state)
+    if (stopped !== undefined) return stopped
     const problem = this.#run.problemOf(topic) ?? copy?.waitingFor
     if (problem !== undefined) return obstacle('behind', problem)
     if (copy?.isOpen !== true)

@@ -1,5 +1,6 @@
 // Finds out whether the source's topics are still in use, by comparing samples of their end offsets and group offsets.
 
+import type { PartitionLink } from '../../base/topic-link.ts'
 import { allCommitted, type CommittedOfGroup, UNSTABLE_OFFSET } from '../../client/all-offsets.ts'
 import { sleepBy } from '../../client/client-env.ts'
 import { KafkaError } from '../../client/client-error.ts'
@@ -8,6 +9,7 @@ import { describeGroupsAt } from '../../client/group-descriptions.ts'
 import { findOffsets, type FoundOffset, keyOf } from '../../client/partition-offsets.ts'
 import { retrying } from '../../client/retrying.ts'
 import { isStoppedForGood, STOPPED_ADVICE } from '../copy/partition-copy.ts'
+import { COMPACTED_UNREAD } from '../copy/source-cursor.ts'
 import {
   isSameTopic,
   readSourceTopics,
@@ -176,9 +178,16 @@ export function lastingObstacles(
       message,
     }))
   }
-  return [...link.partitions.values()]
-    .filter(isStoppedForGood)
-    .map(({ index, stopped }) => ({ kind: 'stopped', topic, partition: index, message: stopped! }))
+  return [...link.partitions.values()].flatMap((state) => stoppedObstacle(topic, state) ?? [])
+}
+
+/** Undefined: the copy can still become equal to the source. */
+export function stoppedObstacle(topic: string, state: PartitionLink): Obstacle | undefined {
+  const obstacle = { kind: 'stopped', topic, partition: state.index } as const
+  if (isStoppedForGood(state)) return { ...obstacle, message: state.stopped! }
+  return state.mayLackTombstones
+    ? { ...obstacle, message: `${COMPACTED_UNREAD}. ${STOPPED_ADVICE}` }
+    : undefined
 }
 
 function offsetsOf({ committed }: SourceSample) {

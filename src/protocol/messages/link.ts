@@ -44,6 +44,7 @@ export const TOPIC_LINK_FIELDS = [
   field('leaseMs', int32),
   field('caughtUpAtMs', int64),
   field('partitions', array(partitionLink)),
+  field('createdAtMs', int64, { tag: 0, default: -1 }),
 ] as const
 
 const THROTTLE = field('throttleTimeMs', int32, { default: 0 })

@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { Level } from '../../../src/base/format-level.ts'
 import { alterConfig, describeConfig } from '../../../src/client/admin-configs.ts'
 import { deleteRecordsBefore, deleteTopic } from '../../../src/client/admin-topics.ts'
+import { GroupConsumer } from '../../../src/client/group-consumer.ts'
 import { findOffsets } from '../../../src/client/partition-offsets.ts'
 import {
   findShareOffsets,
@@ -109,6 +110,16 @@ test('a linked topic is compacted, and a lag beyond delete.retention.ms is repor
   await pair.linkFor(4_000)
   assert.equal(await mayLack(), true)
   assert.ok((await settle(dumpLog(to, A))).records.every(({ offset }) => offset >= 12))
+  await assert.rejects(settle(promote(pair.process())), PromotionRefused)
+  await settle(writeBatch(pair.from, A, ['still copied']))
+  await pair.linkFor(2_000)
+  const writer = await settle(initialized(pair.from, 'w'))
+  await settle(writer.begin())
+  await settle(writer.send({ ...A, key: Buffer.from('k'), value: null }))
+  await pair.linkFor(2_000)
+  const { end, stopped } = (await pair.stateOf('a')).partitions.get(0)!
+  assert.equal(end, 37)
+  assert.match(stopped!, /delete.retention.ms/)
 })
 
 test('the rate limit holds, and group offsets follow the copy but never rewind what was committed here', async () => {
@@ -251,4 +262,30 @@ test('a promotion names a re-created topic that no link has seen, beside one tha
     refusal.obstacles.map(({ topic }) => topic),
     ['a', 'b'],
   )
+})
+
+test('an interrupted first copy counts its lag from the creation of the link', async () => {
+  const { pair, write, pass } = await started({ 'delete.retention.ms': '5000' }, EAGER)
+  await write(30)
+  const { host } = pair.link({ bytesPerSecondMax: 1_000 })
+  await pass(2_000)
+  host.kill()
+  await pair.settle(alterConfig(pair.from, TOPIC_A, { 'cleanup.policy': 'compact' }))
+  await pass(8_000)
+  await pair.linkFor(3_000)
+  assert.equal((await pair.stateOf('a')).partitions.get(0)?.mayLackTombstones, true)
+})
+
+test('members here that keep their group from getting its offsets hold back the promotion', async () => {
+  const { pair, from, to, settle, write } = await started()
+  await pair.destination.create('own')
+  const member = new GroupConsumer(to, { groupId: 'g', topics: ['own'] })
+  await settle(member.poll(3_000))
+  await write(2)
+  await settle(commitAt(from, 'g', A, 2))
+  await pair.linkFor(2_000)
+  await assert.rejects(settle(promote(pair.process())), /active members/)
+  await settle(member.close())
+  await settle(promote(pair.process()))
+  assert.equal(await settle(committedAt(to, 'g', A)), 2)
 })
