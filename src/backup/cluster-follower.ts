@@ -100,11 +100,12 @@ export class ClusterFollower<P extends Followed> {
   }
 
   #sayWhoWaits(): void {
-    const [first] = this.#leaderless
+    const waiting = [...this.#leaderless].filter(({ waitingFor }) => waitingFor === undefined)
+    const [first] = waiting
     const nowMs = this.#cluster.env.clock.monotonicMs()
     if (first === undefined) this.#waitSinceMs = undefined
     else if (nowMs - (this.#waitSinceMs ??= nowMs) >= WAIT_MS) {
-      const partitions = this.#leaderless.size
+      const partitions = waiting.length
       this.#quietLog.warn(`the ${this.#host.job} is waiting for partitions that have no leader`, {
         partitions,
         first: first.name,

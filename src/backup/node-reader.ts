@@ -27,6 +27,8 @@ export interface Followed {
   readonly topicId: string
   readonly partition: number
   readonly name: string
+  /** Set if the host knows, and reports, why the partition can't be read. */
+  readonly waitingFor?: string | undefined
   place(leaderEpoch: number): FetchPlace
   /** A fetch that was sent at this time returned nothing new for the partition. */
   caughtUp(askedMs: number): void
@@ -70,6 +72,8 @@ export class NodeReader<P extends Followed> {
   readonly #node: NodeInfo
   readonly #led = new Map<string, Led<P>>()
   readonly #places = new Map<string, FetchPlace>()
+  /** Since the last fetch, so the session still has them. */
+  readonly #dropped = new Map<string, P>()
   #lane: RequestLane
   #session: FetchSession
   /** A partition was just moved to its log start offset. A fetch that waits for more bytes could find that the start has moved again. */
@@ -100,6 +104,7 @@ export class NodeReader<P extends Followed> {
     const key = placeKey(partition)
     if (this.#led.get(key)?.partition !== partition) return
     this.#led.delete(key)
+    if (!this.#dropped.has(key)) this.#dropped.set(key, partition)
     this.#places.delete(key)
   }
 
@@ -188,6 +193,7 @@ export class NodeReader<P extends Followed> {
 
   /** Returns those whose next offset the log does not have. */
   async #fetch(answered: Answered): Promise<readonly Led<P>[]> {
+    this.#renewSessionIfReplaced()
     const askedMs = this.#host.cluster.env.clock.monotonicMs()
     const limits = this.#isAtLogStart
       ? { ...this.#host.limits, fetchBytesMin: 1 }
@@ -211,6 +217,16 @@ export class NodeReader<P extends Followed> {
     }
     this.#lose(lost)
     return outOfRange
+  }
+
+  /** A session reports only changes, so a partition that replaces one at the same position would never learn its high watermark. */
+  #renewSessionIfReplaced(): void {
+    const isReplaced = [...this.#dropped].some(
+      ([key, old]) => (this.#led.get(key)?.partition ?? old) !== old,
+    )
+    this.#dropped.clear()
+    if (isReplaced)
+      this.#session = new FetchSession(this.#host.cluster, { node: this.#node, lane: this.#lane })
   }
 
   /** False: a batch was corrupt. */

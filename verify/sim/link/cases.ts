@@ -289,3 +289,15 @@ test('members here that keep their group from getting its offsets hold back the 
   await settle(promote(pair.process()))
   assert.equal(await settle(committedAt(to, 'g', A)), 2)
 })
+
+test('a link that takes an empty topic back reports it as caught up', async () => {
+  const { pair, pass } = await started()
+  pair.link()
+  await pass(2_000)
+  const { run } = pair.link()
+  await pass(3_000)
+  run.stop()
+  await pass(8_000)
+  const { reportedAtMs, caughtUpAtMs } = await pair.stateOf('a')
+  assert.ok(reportedAtMs - caughtUpAtMs < 1_000)
+})
