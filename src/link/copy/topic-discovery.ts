@@ -175,10 +175,7 @@ export class TopicDiscovery {
       if (link.phase !== LinkPhase.linked || this.#copier.topics.has(name)) return false
       if (sourceClusterId === source.clusterId) {
         if (isDraining || this.#claims.isDue(link)) return true
-        this.problems.set(
-          name,
-          'another link or a promotion has taken it over; this link stands by',
-        )
+        this.#report(name, 'another link or a promotion has taken it over; this link stands by')
       } else if (source.topics.has(name)) {
         this.#report(name, `it is linked to another cluster (${sourceClusterId})`)
       }
