@@ -5,6 +5,7 @@ import { Failure } from '../../base/failure.ts'
 import { Metrics } from '../../base/metrics/registry.ts'
 import type { Logger } from '../../env/env.ts'
 import { createLogger } from '../../env/node/logger.ts'
+import { findLeftBehind } from '../../link/inspect/left-behind.ts'
 import { declareLinkMetrics } from '../../link/link-metrics.ts'
 import { LinkRun } from '../../link/link-run.ts'
 import type { LinkOptions } from '../../link/link-types.ts'
@@ -73,6 +74,8 @@ export function startAction(world: LinkWorld, given: StartGiven): Promise<void> 
   return withBothClusters(world, given, async (scope) => {
     await warnOfUnmatched(world, given, scope.source)
     const options = linkOptionsOf(world, given, scope)
+    for (const { topic, message } of (await findLeftBehind(scope)).shadowed)
+      options.log.warn(message, { topic })
     const link = new LinkRun({ ...options, bytesPerSecondMax })
     const warn = warningsTo(options.log)
     const failing = new Map<SyncedPart, boolean>()

@@ -24,6 +24,7 @@ export async function findLeftBehind({
   source,
   destination,
   includesTopic,
+  sourceClusterId,
 }: LinkScope): Promise<LeftBehind> {
   const existing = new Set((await listTopics(destination)).map(({ name }) => name))
   // After the topics, so that one which the link creates meanwhile is not taken for another.
@@ -31,7 +32,9 @@ export async function findLeftBehind({
   const chosen = (await listTopics(source)).filter(
     ({ name, internal }) => !internal && includesTopic(name),
   )
-  const notLinked = chosen.map(({ name }) => name).filter((name) => !links.has(name))
+  const notLinked = chosen
+    .map(({ name }) => name)
+    .filter((name) => links.get(name)?.sourceClusterId !== sourceClusterId)
   const promoted = chosen.flatMap(({ name: topic, topicId, partitions }) => {
     const link = links.get(topic)
     if (link === undefined || isLinked(link) || ![topicId, ZERO_UUID].includes(link.sourceTopicId))

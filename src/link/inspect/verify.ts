@@ -7,6 +7,7 @@ import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster, TopicInfo } from '../../client/cluster.ts'
 import { findOffsets, type TopicPartition } from '../../client/partition-offsets.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
+import { isControlAt } from '../../records/batch-header.ts'
 import { BadBatchError } from '../../records/read.ts'
 import { describeLinks } from '../link-state.ts'
 import type { LinkedTopic } from '../link-types.ts'
@@ -132,7 +133,14 @@ async function comparePartition(
           { ...subject, start, end },
         )
   if (isPromoted && copiedEnd < there.end) difference ??= lateText(copiedEnd, there.end)
-  if (copiedEnd > there.end) {
+  // A failover appends abort markers, which the source lacks.
+  if (
+    copiedEnd > there.end &&
+    !(
+      isPromoted &&
+      (await hasOnlyMarkers(destination, subject, Math.max(start, there.end), copiedEnd))
+    )
+  ) {
     difference ??= `the copy ends at offset ${copiedEnd}, and the source at ${there.end}`
   }
   if (!isPromoted && here.start > there.start) {
@@ -143,6 +151,19 @@ async function comparePartition(
   }
   difference ??= reported?.stopped ?? null
   return { records, difference, notCompared: Math.max(0, there.end - Math.max(start, end)) }
+}
+
+async function hasOnlyMarkers(
+  cluster: Cluster,
+  partition: TopicPartition,
+  start: number,
+  end: number,
+): Promise<boolean> {
+  for await (const { bytes, next } of storedBatches(cluster, partition, start)) {
+    if (next > end) break
+    if (!isControlAt(bytes, 0)) return false
+  }
+  return true
 }
 
 async function boundsOf(cluster: Cluster, { topic, partition }: TopicPartition) {

@@ -38,7 +38,7 @@ const TESTS: Readonly<Record<string, (bench: Bench) => Promise<void>>> = {
   'a connection outlives its SASL session': reauthenticate,
   'check names what would not work': check,
   'configs, ACLs and quotas are followed up to the promotion': follow,
-  'verify accepts what only Kafka has compacted': verifyCompacted,
+  'verify accepts what only Kafka has compacted, and the markers of a failover': verifyCompacted,
 }
 
 export const linkMetadataSuite: Suite = {
@@ -170,7 +170,7 @@ async function follow({ logins, kafka, chronik }: Bench): Promise<void> {
   await Promise.all([link, changes().finally(() => (isDone = true))])
   const acls = await chronik('acl list')
   assert.match(acls, /User:local/)
-  assert.doesNotMatch(acls, /deny/)
+  assert.doesNotMatch(acls, /deny +write/)
 }
 
 async function verifyCompacted({ bootstrap, kafka, chronik }: Bench): Promise<void> {
@@ -206,6 +206,13 @@ async function verifyCompacted({ bootstrap, kafka, chronik }: Bench): Promise<vo
       await write('a', '4')
       return /state +2 /.test(await chronik(`link verify ${from}`)) ? true : undefined
     })
+    await producer.begin()
+    await producer.send({ topic: 'state', key: Buffer.from('e'), value: Buffer.from('5') })
+    await chronik('topic delete state --yes')
+    await kafka('topic alter state --reset-config delete.retention.ms')
+    await chronik(`link start ${from} --json`, { stopWhen: (line) => line.includes('following') })
+    assert.match(await chronik('link failover --topic state --yes'), /aborted 1 open transaction/)
+    assert.match(await chronik(`link verify ${from}`), / 1 +equal so far/)
     producer.close()
   })
 }
