@@ -61,6 +61,7 @@ export class TopicDiscovery {
       if (!source.topics.has(name)) this.problems.delete(name)
     for (const topic of this.#copier.topics.values())
       this.#checkIdentity(topic, source.topics.get(topic.link.name))
+    this.#notePromoted(source, links)
     const planned = await this.#plan(source, links)
     const added = planned.filter(([{ name }]) => !links.has(name))
     if (added.length > 0) {
@@ -114,12 +115,18 @@ export class TopicDiscovery {
       if (isHeld) this.#copier.copy(topic, link.partitionCount)
       else this.#copier.drop(topic)
     }
-    for (const { name, phase } of links.values()) {
-      if (phase === LinkPhase.linked) continue
-      this.promoted.add(name)
-      this.problems.delete(name)
-    }
     return links
+  }
+
+  /** A topic that was promoted from another source is one of the destination's own. */
+  #notePromoted(source: SourceTopics, links: ReadonlyMap<string, LinkedTopic>): void {
+    for (const { name, phase, sourceClusterId } of links.values()) {
+      if (phase === LinkPhase.linked) continue
+      if (sourceClusterId === source.clusterId) {
+        this.promoted.add(name)
+        this.problems.delete(name)
+      } else if (source.topics.has(name)) this.#report(name, EXISTS)
+    }
   }
 
   async #plan(source: SourceTopics, links: ReadonlyMap<string, LinkedTopic>): Promise<Planned> {

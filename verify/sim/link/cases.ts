@@ -301,3 +301,18 @@ test('a link that takes an empty topic back reports it as caught up', async () =
   const { reportedAtMs, caughtUpAtMs } = await pair.stateOf('a')
   assert.ok(reportedAtMs - caughtUpAtMs < 1_000)
 })
+
+test('a topic that was promoted from another source is skipped until it is deleted', async () => {
+  const { pair, to, settle, pass } = await started()
+  await pair.linkFor(2_000)
+  await settle(failover(pair.process()))
+  const { simulation } = pair.source
+  const other = await SimCluster.start({ simulation, hostPrefix: 'other', nodes: 1 })
+  await other.create('a')
+  const { run } = pair.link({ source: other.client(simulation.host('operator').boot()) })
+  await pass(2_000)
+  assert.match(run.progress.skippedTopics.get('a')!, /delete it there/)
+  await settle(deleteTopic(to, 'a'))
+  await pass(12_000)
+  assert.equal(run.progress.topics.length, 1)
+})
