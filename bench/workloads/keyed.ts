@@ -13,6 +13,8 @@ const TOPIC = 'bench'
 const RECORDS_PER_SECOND = [2000, 10_000]
 /** Compilers warm up by the number of calls, and these rates are low. */
 const WARMUP_FACTOR = 3
+/** The optimizing compiler would take more CPU time from the servers than it saves the client. */
+const CLIENT_JVM = ['-Xmx512M', '-XX:TieredStopAtLevel=1']
 const TIMEOUT_MS = 600_000
 
 export const keyed: readonly Workload[] = [100, 1000].map((partitions) => ({
@@ -31,7 +33,7 @@ async function runKeyed(stage: Stage, partitions: number): Promise<Figures> {
   await stage.createTopic(TOPIC, partitions)
   const { warmupSeconds, seconds } = stage.options
   const numbers = [WARMUP_FACTOR * warmupSeconds, seconds, ...RECORDS_PER_SECOND].map(String)
-  const args = ['-Xmx512M', '-cp', classPath, 'Keyed', stage.bootstrap, TOPIC, ...numbers]
+  const args = [...CLIENT_JVM, '-cp', classPath, 'Keyed', stage.bootstrap, TOPIC, ...numbers]
   const client = spawn('java', args, { stdio: ['ignore', 'pipe', 'inherit'], timeout: TIMEOUT_MS })
   const lines = createInterface({ input: client.stdout })[Symbol.asyncIterator]()
   const lineStarting = async (start: string): Promise<string> => {

@@ -11,7 +11,7 @@ import { leaderKill } from './scenarios/leader-kill.ts'
 import { mixed } from './scenarios/mixed.ts'
 import { networkSplit } from './scenarios/partition.ts'
 import { pause } from './scenarios/pause.ts'
-import { reassign } from './scenarios/reassign.ts'
+import { reassignScenario } from './scenarios/reassign.ts'
 import { restartStorm } from './scenarios/restart-storm.ts'
 import { rolling } from './scenarios/rolling.ts'
 import { shrink } from './scenarios/shrink.ts'
@@ -31,6 +31,6 @@ export const scenarios: readonly Scenario[] = [
   exactlyOnce,
   grow,
   shrink,
-  reassign,
+  reassignScenario,
   mixed,
 ]

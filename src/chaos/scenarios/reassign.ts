@@ -5,7 +5,7 @@ import { finishDespiteKill } from '../scaling/faults.ts'
 import { EXTRA_NODES, type Scenario } from '../scenario.ts'
 import type { Stage } from '../stage.ts'
 
-export const reassign: Scenario = {
+export const reassignScenario: Scenario = {
   name: 'reassign',
   what: 'Moves every partition to random nodes, changes the targets of running moves, and kills nodes meanwhile.',
   founders: (nodes) => nodes + EXTRA_NODES,
