@@ -24,6 +24,7 @@ import { areSameVoters, type GroupMembership, membershipOf, targetOf } from './m
 import {
   chooseMetadataVoters,
   hasMembershipChanged,
+  haveMachinesChanged,
   metadataMembership,
 } from './metadata-quorum.ts'
 import { type NodeHealth, planSteps } from './steps.ts'
@@ -145,7 +146,7 @@ export class ReassignmentDriver {
     const { nodeId: controllerId, log, configs } = this.#options
     const nodes = placementNodes(image, isUp)
     const targets = new Map<LogId, GroupMembership>()
-    const quorum = hasMembershipChanged(image, log.voters)
+    const quorum = haveMachinesChanged(image, log.voters)
       ? metadataMembership(image, log.voters)
       : undefined
     if (quorum !== undefined && nodes.length > 0) {

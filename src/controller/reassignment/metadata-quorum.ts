@@ -5,11 +5,19 @@ import type { MetadataImage } from '../metadata-image.ts'
 import { machineOf, oddQuorumSize, machineCount, type PlacementNode, rackOf } from '../placement.ts'
 import { type GroupMembership, initialMembership, nodeIdsOf, targetOf } from './membership.ts'
 
-/** Whether nodes have joined or are leaving, or ever have. Until then the founders vote, however many they are. */
+/** Whether nodes have joined or are leaving, or ever have. */
 export function hasMembershipChanged(image: MetadataImage, founders: readonly NodeId[]): boolean {
   if (image.metadataGroup !== undefined) return true
   return [...image.members.values()].some(
     ({ nodeId, leaving }) => leaving || !founders.includes(nodeId),
+  )
+}
+
+/** Likewise for whole machines. Until then the founders vote, however many they are and whatever shards they add or remove. */
+export function haveMachinesChanged(image: MetadataImage, founders: readonly NodeId[]): boolean {
+  if (image.metadataGroup !== undefined) return true
+  return [...image.members.values()].some(({ nodeId, machine, leaving }) =>
+    founders.includes(nodeId) ? leaving : !founders.some((founder) => String(founder) === machine),
   )
 }
 
