@@ -7,6 +7,7 @@ import { internalTopicsIn } from '../internal-topics.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata-image.ts'
 import {
   machineCount,
+  machineNameOf,
   machineOf,
   type PlacementNode,
   placementNodes,
@@ -95,7 +96,7 @@ export function planTargets(
   const moves: PlannedMove[] = []
   for (const topic of isShrinking ? image.topics.values() : internalTopicsIn(image)) {
     for (const partition of topic.partitions) {
-      if (!topic.isInternal && partition.replicas.every((id) => planner.isStaying(id))) continue
+      if (!topic.isInternal && planner.canStay(partition.replicas)) continue
       const from = nodeIdsOf(targetOf(membershipOf(partition)))
       const to = planner.targetFor(topic, partition)
       if (to === undefined || to.join() === from.join()) continue
@@ -121,7 +122,21 @@ class TargetPlanner {
     this.#machines = machineCount(context.nodes)
   }
 
-  isStaying(nodeId: NodeId): boolean {
+  canStay(replicas: readonly NodeId[]): boolean {
+    return replicas.every((id) => this.#isStaying(id) && this.#isFirstOfMachine(id, replicas))
+  }
+
+  /** Replicas come to share a machine if a shard changes its machine's name, as when shard 0 joins again under a new id. */
+  #isFirstOfMachine(nodeId: NodeId, replicas: readonly NodeId[]): boolean {
+    if (this.#machines === this.#nodes.size) return true
+    const machine = machineNameOf(this.#image, nodeId)
+    return (
+      replicas.find((id) => this.#isStaying(id) && machineNameOf(this.#image, id) === machine) ===
+      nodeId
+    )
+  }
+
+  #isStaying(nodeId: NodeId): boolean {
     return this.#nodes.has(nodeId)
   }
 
@@ -132,9 +147,11 @@ class TargetPlanner {
     const target = nodeIdsOf(targetOf(group))
     const sizeMin = replicationFactorMin(this.#image, topic, this.#context)
     // Only a reassignment that the cluster itself needs gives up on a node; one that a user chose waits for it.
-    const isNeeded = voters.length < sizeMin || !voters.every((id) => this.isStaying(id))
+    const isNeeded = voters.length < sizeMin || !voters.every((id) => this.#isStaying(id))
     const stays = (id: NodeId): boolean =>
-      this.isStaying(id) && !(isNeeded && !voters.includes(id) && this.#context.isGone(id))
+      this.#isStaying(id) &&
+      this.#isFirstOfMachine(id, target) &&
+      !(isNeeded && !voters.includes(id) && this.#context.isGone(id))
     if (target.length >= sizeMin && target.every(stays)) return target
     const size = followsClusterSize(topic, this.#context.broker)
       ? Math.max(sizeMin, fittedReplicationFactor(target.length, this.#machines))

@@ -288,3 +288,14 @@ test('snapshots keep reassignments, and a backup sees only their targets', async
     [1, 5],
   )
 })
+
+test('replicas that come to share a machine after a removal are moved apart', async () => {
+  const { cluster, holders } = await withTopic(5, [1, 2, 3])
+  await leave(cluster, 5)
+  await cluster.finish()
+  await cluster.settle(
+    cluster.controller.changeMember({ kind: 'setMachine', nodeId: asNodeId(3), machine: '2' }),
+  )
+  await cluster.finish()
+  assert.deepEqual(holders(), [1, 2, 4])
+})
