@@ -41,7 +41,7 @@ function machine(plan: Partial<MachinePlan> = {}) {
     cluster: Partial<Serving> = {},
   ) => {
     const nodeId = index + 1
-    const serving = { nodeId, listeners: [], http: undefined, level: 12, members: 1, ...cluster }
+    const serving = { nodeId, listeners: [], http: undefined, level: 13, members: 1, ...cluster }
     tell(index, { kind: 'status', status: { nodeId, readiness: READY, serving, ...status } })
   }
   return {
@@ -126,7 +126,7 @@ test('no shard joins unless all fit into the cluster; auto takes what fits', asy
 
 test('shard 0 serves alone until the feature level allows joins', () => {
   const { supervisor, report, running } = machine()
-  report(0, {}, { level: 6 })
+  report(0, {}, { level: 12 })
   assert.deepEqual([running(), supervisor.readiness()], [[0], { ready: true }])
   report(0)
   assert.deepEqual(running(), [0, 1, 2])

@@ -25,6 +25,8 @@ export interface MachinePlan {
   readonly container: Container | undefined
 }
 
+/** A controller of an earlier level takes shard 0 for a machine of its own, and could place two replicas on one machine. */
+const SHARDS_LEVEL = Level.BATCHED_FRAMES
 const TICK_MS = 1_000
 /** A start that has failed waits so long for the other shards, to report all their failures at once. */
 const FAILURE_TICKS = 3
@@ -164,10 +166,10 @@ export class ShardSupervisor {
     const { log } = this.#world.env
     const { serving } = this.#first.status
     if (serving === undefined || this.#joins === 'open') return undefined
-    if (serving.level < Level.MEMBERSHIP) {
+    if (serving.level < SHARDS_LEVEL) {
       if (this.#joins === 'unknown') {
         log.warn(
-          `only shard 0 runs until feature level ${Level.MEMBERSHIP}: upgrade all nodes, then run "chronik cluster upgrade"`,
+          `only shard 0 runs until feature level ${SHARDS_LEVEL}: upgrade all nodes, then run "chronik cluster upgrade"`,
         )
       }
       this.#joins = 'deferred'
