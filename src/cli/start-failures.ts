@@ -52,7 +52,11 @@ export async function realReason(
 function explainNet(error: NetError, options: NodeOptions): string | undefined {
   const address = /^listen on (.+?): /.exec(error.message)?.[1]
   if (address === undefined) return undefined
-  const { http, cluster } = options
+  const { http, cluster, shards = 1 } = options
+  const kafkaPorts =
+    shards === 1
+      ? 'or move all ports with --port-base port'
+      : 'which begins a range of ports, one for each shard'
   const elsewhere =
     http !== undefined && address === hostPort(http)
       ? 'choose another HTTP address with --http host:port, or disable HTTP with --http off'
@@ -60,7 +64,7 @@ function explainNet(error: NetError, options: NodeOptions): string | undefined {
         ? cluster.peers === undefined
           ? 'choose another Raft address with --raft host:port'
           : 'give the node another Raft port in --peers, on every node'
-        : 'choose another address with --kafka host:port, or move all ports with --port-base port'
+        : `choose another address with --kafka host:port, ${kafkaPorts}`
   switch (error.code) {
     case 'EADDRINUSE':
       return `${address} is in use by another program; stop that program, or ${elsewhere}`

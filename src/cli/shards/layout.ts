@@ -2,7 +2,7 @@
 
 import { usage } from '../../base/failure.ts'
 import type { Address } from '../../base/given-values.ts'
-import { hostPort, isLoopback, isWildcard, parseHostPort } from '../../base/hosts.ts'
+import { hostPort, isWildcard, parseHostPort } from '../../base/hosts.ts'
 import { isSameAddress } from '../../cluster/membership/member-list.ts'
 import { MEMBERS_MAX } from '../../controller/members/member-image.ts'
 import type { Resources } from '../../env/node/resources.ts'
@@ -18,6 +18,7 @@ export type MachineOptions = NodeOptions & { readonly cluster: ClusterOptions }
 const SHARD_MEMORY_BYTES = 768 * 2 ** 20
 /** As between the default ports, 9092 and 9192. */
 const RAFT_PORT_OFFSET = 100
+const STANDALONE_HOST = '127.0.0.1'
 const PORT_MAX = 65_535
 const REGISTRY_ADDRESS = 'chronik.schema.registry.address'
 
@@ -42,7 +43,7 @@ export function machineOptions(
   const { dataDir, listeners } = given
   const kafkaPort = listeners[0]?.port ?? 0
   const raft = {
-    host: '127.0.0.1',
+    host: STANDALONE_HOST,
     port: kafkaPort === 0 ? RAFT_PORT : kafkaPort + RAFT_PORT_OFFSET,
   }
   const cluster: ClusterOptions = given.cluster ?? { raft }
@@ -71,14 +72,14 @@ function otherMachines({ nodeId, cluster }: MachineOptions): Address[] {
 
 function checkStandalone({ file, nodeIds }: StoredShards, dataDir: string): void {
   const local = new Set(nodeIds.values())
-  // A shard on loopback may have been admitted without having recorded it.
+  // A shard of this machine may have been admitted without having recorded it.
   const remote = file?.list.members.find(
-    ({ nodeId, host }) => !local.has(nodeId) && (!isLoopback(host) || file.peers.length > 1),
+    ({ nodeId, host }) => !local.has(nodeId) && (host !== STANDALONE_HOST || file.peers.length > 1),
   )
   if (remote === undefined) return
   throw usage(
     `${dataDir} belongs to a cluster with other machines, such as node ${remote.nodeId} at ${hostPort(remote)}; ` +
-      'start it with its --peers, --join or --raft',
+      'start it with its --peers, --join or --raft, and its --cluster-secret-file',
   )
 }
 

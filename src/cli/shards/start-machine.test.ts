@@ -4,7 +4,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../../base/brand.ts'
 import { writeMemberFile } from '../../cluster/membership/member-file.ts'
+import { NetError } from '../../env/network.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
+import { explainStartFailure } from '../start-failures.ts'
 import { shardDirectory } from './directories.ts'
 import { autoShardCount, shardOptions } from './layout.ts'
 import { planMachine } from './start-machine.ts'
@@ -17,6 +19,7 @@ function plan(
   sets: readonly string[],
   stored: readonly number[] = [],
   removed: readonly number[] = [],
+  otherHosts: readonly string[] = [],
 ) {
   const simulation = new Simulation(1)
   const env = simulation.host('machine').boot()
@@ -25,7 +28,13 @@ function plan(
       const path = shardDirectory('/data', index)
       const list = {
         clusterId: 'c',
-        members: [],
+        members: otherHosts.map((host, i) => ({
+          nodeId: asNodeId(10 + i),
+          host,
+          port: 9194,
+          directoryId: host,
+          addressEpoch: 0,
+        })),
         removed: index === 0 ? removed.map(asNodeId) : [],
       }
       await env.disk.makeDirectory(path)
@@ -98,4 +107,17 @@ test('a shard is left out only after its removal', async () => {
 
 test('an empty shard 0 founds no cluster beside the other shards', async () => {
   await assert.rejects(plan(['shards=2'], [1]), /the data of shard 0 is missing/)
+})
+
+test('a machine of a cluster does not start as a standalone one', async () => {
+  const beside = (host: string) => plan(['shards=3'], [0, 1], [], [host])
+  for (const host of ['10.0.0.2', '127.0.0.2'])
+    await assert.rejects(beside(host), /belongs to a cluster with other machines/)
+  assert.equal((await beside('127.0.0.1'))?.count, 3)
+})
+
+test('--port-base, which puts HTTP on the port of shard 1, is not suggested to shards', () => {
+  const error = new NetError('EADDRINUSE', 'listen on 127.0.0.1:9092: in use')
+  assert.match(String(explainStartFailure(error, optionsOf('shards=1'))), /--port-base/)
+  assert.match(String(explainStartFailure(error, optionsOf('shards=2'))), /one for each shard$/)
 })
