@@ -2,6 +2,7 @@
 // starts it and watches.
 
 import { Command } from 'commander'
+import type { ClusterStatus } from '../../admin/cluster-status.ts'
 import type { RemovalReport, RemovalState } from '../../admin/scaling/scaling-admin.ts'
 import { Failure } from '../../base/failure.ts'
 import { wholeNumber } from '../../base/given-values.ts'
@@ -81,8 +82,13 @@ export function remove(world: () => AdminWorld): Command {
         const asking = { ask: here.ask, environment: here.environment }
         await confirm(asking, { question, command, nothing: 'nothing was changed' })
       }
-      const state = await carryOut({ here, client, moving, given }, found)
-      if (isText) here.say(stateText(subject, state))
+      // The node that responds may be the one that leaves.
+      const status = found.state === 'removed' ? undefined : await client.status()
+      const state =
+        status === undefined
+          ? 'removed'
+          : await carryOut({ here, client, moving, given, status }, found)
+      if (isText) here.say(stateText(subject, state, status && remainingMachine(status, node)))
       else await print({ node, state, bytes: found.bytes, moves: found.moves })
     })
 }
@@ -90,10 +96,17 @@ export function remove(world: () => AdminWorld): Command {
 const subjectOf = (node: number, { machine }: RemoveGiven): string =>
   `${machine === true ? 'machine' : 'node'} ${node}`
 
-function stateText(subject: string, state: RemovalReport['state']): string {
+/** The machine of a further shard, which keeps serving without it. */
+function remainingMachine({ nodes }: ClusterStatus, node: number): string | undefined {
+  const machine = nodes.find(({ nodeId }) => nodeId === node)?.machine
+  return machine === String(node) ? undefined : machine
+}
+
+function stateText(subject: string, state: RemovalReport['state'], machine?: string): string {
   if (state === 'member') return 'nothing was changed'
   if (state === 'leaving') return `${subject} is being removed; keep it running until that is done`
-  return `${subject} is removed and can be switched off`
+  if (machine === undefined) return `${subject} is removed and can be switched off`
+  return `${subject} is removed; keep machine ${machine} running. The shard rejoins at the next start if --shards includes it`
 }
 
 interface Run {
@@ -101,6 +114,8 @@ interface Run {
   readonly client: AdminClient
   readonly moving: Moving
   readonly given: RemoveGiven
+  /** From before the removal. */
+  readonly status: ClusterStatus
 }
 
 /** Each request waits for the removal, so that a node can report its own removal before it stops serving. */
@@ -109,13 +124,10 @@ const REQUEST_WAIT_MS = 1_000
 const CANCELLED_AFTER_POLLS = 5
 
 async function carryOut(run: Run, found: RemovalReport): Promise<RemovalReport['state']> {
-  const { here, client, moving, given } = run
+  const { here, client, moving, given, status } = run
   const { node, clusterId } = found
   const subject = subjectOf(node, given)
-  if (found.state === 'removed') return 'removed'
   await moving.applyThrottle()
-  // The node that responds may be the one that leaves.
-  const status = await client.status()
   const { state } = await client.change<RemovalState>('remove', { node, machine: given.machine })
   if (state === 'removed' || given.wait !== true) return state
   client.addFallbacks(status)

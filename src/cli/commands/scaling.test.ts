@@ -298,11 +298,17 @@ test(
     assert.equal(heldBy(6) + heldBy(7), 5)
     await fails('remove 6 --yes', /remove 6 --machine/)
     await fails('remove 7 --machine --yes', /node 7 is a shard of machine 6/)
-    await fails('remove 6 --machine --yes', /Machine 6 can't be removed: 3 nodes would remain/)
+    await fails(
+      'remove 6 --machine --yes',
+      /Machine 6 can't be removed: 3 machines would remain.*Add a machine/,
+    )
     assert.doesNotMatch(await succeeds('status'), /leaving/)
     await shell.out('topic alter orders --replication-factor 3')
     await succeeds('balance --execute')
     assert.ok(replicas().every((ids) => !ids.includes(6) || !ids.includes(7)))
+    cluster.options.set(8, { machine: '6' })
+    await cluster.join(8)
+    assert.match(await succeeds('remove 8 --yes'), /node 8 is removed; keep machine 6 running/)
     await succeeds('remove 6 --machine --yes --no-wait')
     await succeeds('remove 6 --machine --undo')
     assert.doesNotMatch(await succeeds('status'), /leaving/)

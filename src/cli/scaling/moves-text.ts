@@ -84,7 +84,9 @@ export function removalText(report: RemovalReport, isMachine: boolean): string {
   return [
     `${table}${subject} is ${up ? 'up' : 'down'} and holds ${plural(replicas, 'replica')}; removing it copies ${bytesText(bytes)}.`,
     ...(fewer.length > 0
-      ? [`The replication factor of ${topics} is lowered to fit the smaller cluster.`]
+      ? [
+          `The replication factor of ${moves.length < replicas ? 'topics such as ' : ''}${topics} is lowered to fit the smaller cluster.`,
+        ]
       : []),
     ...(metadataVoter ? ['It votes on the metadata; the controller chooses the new voters.'] : []),
     '',

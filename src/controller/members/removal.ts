@@ -32,7 +32,7 @@ export function shardObstacle(image: MetadataImage, nodes: readonly NodeId[]): s
   )
   if (staying.length === 0) return undefined
   return (
-    `Node ${first} is the first shard of a machine that also runs node ${staying.join(', ')}. ` +
+    `Node ${first} is the first shard of a machine that also runs node${staying.length === 1 ? '' : 's'} ${staying.join(', ')}. ` +
     `Remove them together with "chronik cluster remove ${first} --machine".`
   )
 }
@@ -67,10 +67,10 @@ function capacityObstacle(
     named.length === 0
       ? `${more} topic${more === 1 ? '' : 's'}`
       : named.join(', ') + (more > 0 ? ` and ${more} more` : '')
-  const unit = machines === staying.length ? 'node' : 'machine'
+  const unit = machines === staying.length && nodes.length === 1 ? 'node' : 'machine'
   return (
     `${subject} can't be removed: ${machines} ${unit}${machines === 1 ? '' : 's'} would remain, fewer than the ` +
-    `replication factor of ${names}. Add a node first, or lower the replication factor.`
+    `replication factor of ${names}. Add a ${unit} first, or lower the replication factor.`
   )
 }
 
