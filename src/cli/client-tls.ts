@@ -14,6 +14,35 @@ import {
 /** Fails with DiskError, or with a usage failure where there is no such file. */
 export type FileReader = (path: string) => Promise<Uint8Array>
 
+/** The properties of keystores and truststores. */
+export const STORE_PROPERTIES: readonly string[] = [
+  'ssl.certificate.location',
+  'ssl.key.location',
+  'ssl.key.password',
+  'ssl.keystore.certificate.chain',
+  'ssl.keystore.key',
+  'ssl.keystore.location',
+  'ssl.keystore.password',
+  'ssl.keystore.type',
+  'ssl.truststore.certificates',
+  'ssl.truststore.location',
+  'ssl.truststore.password',
+  'ssl.truststore.type',
+]
+
+/** They tune the TLS of Java. */
+export const JAVA_TLS_PROPERTIES: readonly string[] = [
+  'ssl.keymanager.algorithm',
+  'ssl.protocol',
+  'ssl.provider',
+  'ssl.secure.random.implementation',
+  'ssl.trustmanager.algorithm',
+]
+
+/** For an error message. Without its separator, a line has its value in its name. */
+export const withoutSecret = (name: string): string =>
+  name.replace(/(password|secret|auth\.token|user\.info).+/s, '$1…')
+
 /** Fails (exit code 2) with what is wrong in the file at `path`. */
 export async function tlsFrom(
   path: string,

@@ -11,7 +11,13 @@ import {
   securityProtocolOf,
 } from '../security/security-protocol.ts'
 import type { SettingText } from '../security/store-settings.ts'
-import { type FileReader, tlsFrom } from './client-tls.ts'
+import {
+  type FileReader,
+  JAVA_TLS_PROPERTIES,
+  STORE_PROPERTIES,
+  tlsFrom,
+  withoutSecret,
+} from './client-tls.ts'
 import { wholeTextOf } from './text-encoding.ts'
 import { usage } from '../base/failure.ts'
 import { loginIn, OAUTH_PROPERTIES } from './login-config.ts'
@@ -30,6 +36,8 @@ export interface CommandConfig {
   readonly http: string | undefined
   /** Any property by its name. */
   readonly text: SettingText
+  /** Of all properties in the file. */
+  readonly names: readonly string[]
 }
 
 export const HTTP_PROPERTY = 'chronik.http'
@@ -44,19 +52,9 @@ const OTHER_NAMES: Readonly<Record<string, string>> = {
   'sasl.mechanisms': 'sasl.mechanism',
 }
 
-/** They tune the TLS of Java. */
-const OF_JAVA: readonly string[] = [
-  'ssl.keymanager.algorithm',
-  'ssl.protocol',
-  'ssl.provider',
-  'ssl.secure.random.implementation',
-  'ssl.trustmanager.algorithm',
-]
-
 /** When Java renews a token, and how long it waits for one. */
 const LOGIN_TIMING = /^sasl\.login\.(refresh|retry|connect|read)\./
 
-/** Beside those of key stores and trust stores, which `storeFiles` and the others read. */
 const KNOWN: readonly string[] = [
   'security.protocol',
   'sasl.jaas.config',
@@ -66,18 +64,7 @@ const KNOWN: readonly string[] = [
   ...Object.values(OAUTH_PROPERTIES).flat(),
   'ssl.endpoint.identification.algorithm',
   'ssl.enabled.protocols',
-  'ssl.certificate.location',
-  'ssl.key.location',
-  'ssl.key.password',
-  'ssl.keystore.certificate.chain',
-  'ssl.keystore.key',
-  'ssl.keystore.location',
-  'ssl.keystore.password',
-  'ssl.keystore.type',
-  'ssl.truststore.certificates',
-  'ssl.truststore.location',
-  'ssl.truststore.password',
-  'ssl.truststore.type',
+  ...STORE_PROPERTIES,
 ]
 
 /** Fails (exit code 2) with what is wrong in the file at `path`. */
@@ -102,11 +89,12 @@ export async function readCommandConfig(path: string, read: FileReader): Promise
     bootstrap: texts.get('bootstrap.servers'),
     http: texts.get(HTTP_PROPERTY),
     text,
+    names: [...texts.keys()],
   }
 }
 
 /** Java has no such names, and librdkafka takes what stands behind them as it is. */
-const AS_IT_IS = /^\s*sasl\.(?:username|password)\s*=(.*)$/
+const AS_IT_IS = /^\s*sasl\.(?:username|password|oauthbearer\.client\.secret)\s*=(.*)$/
 
 function propertiesIn(path: string, bytes: Uint8Array) {
   // Java saves properties files as Latin-1.
@@ -126,12 +114,10 @@ function propertiesIn(path: string, bytes: Uint8Array) {
 /** Other settings tune clients that this one is not. One for security must not be left out unawares. */
 function checkName(path: string, name: string): void {
   if (KNOWN.includes(name) || !/^(ssl|sasl|security|enable\.ssl)\./.test(name)) return
-  if (OF_JAVA.includes(name) || LOGIN_TIMING.test(name)) return
+  if (JAVA_TLS_PROPERTIES.includes(name) || LOGIN_TIMING.test(name)) return
   const near = nearest(name, KNOWN)
   const hint = near === undefined ? 'this client does not support it' : `did you mean ${near}?`
-  // Without its separator, a line has its value in its name.
-  const shown = KNOWN.find((one) => /(password|secret)$/.test(one) && name.startsWith(one)) ?? name
-  throw usage(`${path}: ${shown}${shown === name ? '' : '…'}: ${hint}`)
+  throw usage(`${path}: ${withoutSecret(name)}: ${hint}`)
 }
 
 function protocolIn(path: string, text: string): SecurityProtocol {

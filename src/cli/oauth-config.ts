@@ -6,7 +6,13 @@ import { grantedTokens, type TokenSource, unsecuredTokens } from '../client/oaut
 import { NodeClock } from '../env/node/node-clock.ts'
 import { NodeOutgoingHttp } from '../env/node/node-outgoing-http.ts'
 import type { SettingText } from '../security/store-settings.ts'
-import { type FileReader, tlsFrom } from './client-tls.ts'
+import {
+  type FileReader,
+  JAVA_TLS_PROPERTIES,
+  STORE_PROPERTIES,
+  tlsFrom,
+  withoutSecret,
+} from './client-tls.ts'
 import { jaasOptions, OAUTH_PROPERTIES, type OAuthSetting } from './login-config.ts'
 import { textOfFile } from './text-encoding.ts'
 
@@ -21,6 +27,21 @@ const JAAS_NAMES: Readonly<Partial<Record<OAuthSetting, readonly string[]>>> = {
 /** Java classes whose behaviour this client has. */
 const BUILT_IN_CLASS =
   /^$|\.(OAuthBearer(Unsecured)?LoginCallbackHandler|JaasClientOauthLoginCallbackHandler|(Default|File|ClientCredentials)JwtRetriever)$/
+
+/** Strimzi's options for extensions, for timing, and for how Java looks into a token. */
+const OTHER_STRIMZI_OPTION =
+  /^oauth\.(sasl\.extension\.|(connect|read)\.timeout\.|http\.retr|username\.claim$|access\.token\.is\.jwt$)/
+
+function isUnsupported([option, value]: readonly [string, string]): boolean {
+  const name = option.replace(/^oauth\./, '')
+  if (name === 'ssl.endpoint.identification.algorithm') return value.toLowerCase() !== 'https'
+  if (name.startsWith('ssl.')) return ![...STORE_PROPERTIES, ...JAVA_TLS_PROPERTIES].includes(name)
+  return (
+    name !== option &&
+    !Object.values(JAAS_NAMES).flat().includes(option) &&
+    !OTHER_STRIMZI_OPTION.test(option)
+  )
+}
 
 interface Settings {
   readonly path: string
@@ -45,6 +66,12 @@ export async function bearerLoginIn(
     throw usage(
       `${path}: ${custom}: this client can't run the Java class ${text(custom)}; ` +
         `keep a current token in a file, and set ${OAUTH_PROPERTIES.url[0]}=file:/PATH instead`,
+    )
+  }
+  const [unsupported] = [...jaas].find(isUnsupported) ?? []
+  if (unsupported !== undefined) {
+    throw usage(
+      `${path}: sasl.jaas.config: this client does not support ${withoutSecret(unsupported)}`,
     )
   }
   const extensions = [
@@ -76,9 +103,13 @@ async function tokenSource(settings: Settings, read: FileReader): Promise<TokenS
     await token()
     return token
   }
-  if (url === null || !['http:', 'https:'].includes(url.protocol) || url.username !== '') {
+  if (
+    url === null ||
+    !['http:', 'https:'].includes(url.protocol) ||
+    url.username + url.password !== ''
+  ) {
     throw usage(
-      `${path}: ${OAUTH_PROPERTIES.url[0]} must be an https, http or file URL without a user name`,
+      `${path}: ${OAUTH_PROPERTIES.url[0]} must be an https, http or file URL without credentials`,
     )
   }
   const encoded = setting('urlEncode').toLowerCase() === 'true' ? encodeURIComponent : String
@@ -100,6 +131,9 @@ async function tokenSource(settings: Settings, read: FileReader): Promise<TokenS
     throw usage(
       `${path}: sasl.jaas.config: a client certificate for the token endpoint is not supported`,
     )
+  }
+  if (authorities !== undefined && url.protocol === 'http:') {
+    throw usage(`${path}: a truststore for the token endpoint needs an https URL`)
   }
   return grantedTokens(
     { clock: new NodeClock(), http: new NodeOutgoingHttp() },

@@ -11,6 +11,7 @@ test('connections share a token for half its life, and no failure is remembered'
     [200, '{"access_token":"one","expires_in":10}'],
     [503, '<html>'],
     [401, '{"error":"invalid_client"}'],
+    [400, '{"error":"unknown: Basic YTpi"}'],
     [200, '{"access_token":"two"}'],
   ] as const
   const send = async (request: OutgoingRequest) => {
@@ -36,5 +37,6 @@ test('connections share a token for half its life, and no failure is remembered'
   nowMs = 5000
   await assert.rejects(token(), { name: 'Error', message: /status 503/ })
   await assert.rejects(token(), { code: 'refused', message: /invalid_client/ })
+  await assert.rejects(token(), /\(HTTP status 400\)/)
   assert.equal(await token(), 'two')
 })

@@ -73,7 +73,8 @@ async function requestToken(
   if (status === 200 && typeof token === 'string') {
     return { token, lifetimeMs: (Number(seconds) || 0) * 1000 }
   }
-  const reason = typeof error === 'string' ? `, ${error.slice(0, 100)}` : ''
+  // Only a code as in RFC 6749: free text may repeat the credentials.
+  const reason = typeof error === 'string' && /^[a-z_]{1,40}$/.test(error) ? `, ${error}` : ''
   const message = `${endpoint} returned no access token (HTTP status ${status}${reason})`
   if (status >= 500 || status === 429 || status === 408) throw new Error(message)
   throw new ClientError('refused', `${message}; check its URL, the client id and the secret`)

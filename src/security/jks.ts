@@ -26,7 +26,7 @@ const utf16 = (password: string): Buffer => Buffer.from(password, 'utf16le').swa
  */
 export function readJks(bytes: Uint8Array, password: string, keyPassword?: string): Pkcs12 {
   const body = Buffer.from(bytes.subarray(0, -DIGEST_BYTES))
-  const { certificates, keys } = entriesOf(body)
+  const { certificates, keys } = entriesOf(body, keyPassword !== undefined)
   const digest = sha1(utf16(password), DIGEST_SALT, body)
   if (password !== '' && !digest.equals(bytes.subarray(-DIGEST_BYTES))) throw new WrongPassword()
   return {
@@ -35,7 +35,8 @@ export function readJks(bytes: Uint8Array, password: string, keyPassword?: strin
   }
 }
 
-function entriesOf(body: Buffer): Pkcs12 {
+/** Used as a truststore, a key's entry trusts only its own certificate and not the issuers, as in Java. */
+function entriesOf(body: Buffer, withIssuers: boolean): Pkcs12 {
   let at = 4
   const take = (length: number): Buffer => {
     if (at + length > body.length) throw new SyntaxError('it is truncated')
@@ -55,9 +56,11 @@ function entriesOf(body: Buffer): Pkcs12 {
     skipText() // alias
     take(8) // creation time
     if (type === PRIVATE_KEY_ENTRY) keys.push(take(int()))
-    for (let chain = type === PRIVATE_KEY_ENTRY ? int() : 1; chain > 0; chain--) {
+    const chainLength = type === PRIVATE_KEY_ENTRY ? int() : 1
+    for (let i = 0; i < chainLength; i++) {
       skipText() // "X.509"
-      certificates.push(take(int()))
+      const certificate = take(int())
+      if (i === 0 || withIssuers) certificates.push(certificate)
     }
   }
   return { certificates, keys }

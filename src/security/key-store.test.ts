@@ -69,6 +69,12 @@ test('authorities without a key', () => {
   assert.equal(subjects(authoritiesOf(store('trust.jks', ''))).length, 1)
 })
 
+test("a JKS truststore does not trust the issuers of a key's certificate", () => {
+  const [own, issuer] = subjects(identityOf(store('key.jks'), 'key-password').certificates)
+  assert.equal(issuer, 'CN=Test authority')
+  assert.deepEqual(subjects(authoritiesOf(store('key.jks'))), [own])
+})
+
 test('what can not be used says what to do', () => {
   const refusals: readonly (readonly [() => unknown, RegExp])[] = [
     [() => identityOf(store('key.jks'), ''), /set it as ssl\.key\.password/],

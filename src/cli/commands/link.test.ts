@@ -125,6 +125,8 @@ test('what cannot be linked is refused with the reason', async (t) => {
     /all topics together.*chronik\.partitions\.max/,
   )
   for (const [line, message] of Object.entries({
+    'promote --from-registry http://a:hunter2@127.0.0.1':
+      /^(?![^]*hunter2).*remove the credentials/,
     start: /name the source cluster/,
     [`start --from ${node.bootstrap}`]: /the same cluster/,
     [`start ${from} --rate 50`]: /--rate: 50 is not a rate/,

@@ -67,8 +67,23 @@ export function withMetadata(command: Command): Command {
     .option(
       '--from-registry <url>',
       "the source's schema registry, whose schemas are copied with their ids",
+      checkedRegistryUrl,
     )
     .option('--skip <parts>', `do not copy these, comma-separated: ${PARTS.join(', ')}`, addParts)
+}
+
+export const REGISTRY_LOGIN_HINT =
+  'set basic.auth.user.info=USER:PASSWORD in the --from-config file'
+
+/** Checked at once, because a later message may repeat the command line. */
+function checkedRegistryUrl(text: string): string {
+  const url = URL.parse(text)
+  if (url === null || !['http:', 'https:'].includes(url.protocol) || url.search + url.hash !== '') {
+    throw usage('--from-registry: give the URL of the registry, such as http://schemas:8081')
+  }
+  if (url.username + url.password !== '')
+    throw usage(`--from-registry: remove the credentials, and ${REGISTRY_LOGIN_HINT}`)
+  return text
 }
 
 function addParts(text: string, before: readonly LinkPart[] = []): LinkPart[] {
@@ -125,11 +140,20 @@ function patternOf(texts: readonly string[], flag: string): RegExp {
   return new RegExp(`^(?:${patterns.join('|').replaceAll('.', '\\.').replaceAll(/\*+/g, '.*')})$`)
 }
 
-export const sourceConfigOf = async (
+export async function sourceConfigOf(
   world: LinkWorld,
   { fromConfig }: LinkGiven,
-): Promise<CommandConfig | undefined> =>
-  fromConfig === undefined ? undefined : readCommandConfig(fromConfig, world.readFile)
+): Promise<CommandConfig | undefined> {
+  if (fromConfig === undefined) return undefined
+  const config = await readCommandConfig(fromConfig, world.readFile)
+  const unused = config.names.find((name) => /^(ssl|sasl)\./.test(name))
+  if (unused !== undefined && config.text('security.protocol') === '') {
+    throw usage(
+      `${fromConfig}: ${unused} has no effect without security.protocol; set it, for example to SASL_SSL`,
+    )
+  }
+  return config
+}
 
 export function withDestination<T>(
   world: LinkWorld,

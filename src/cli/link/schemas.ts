@@ -5,26 +5,46 @@ import { Failure, usage } from '../../base/failure.ts'
 import { Ledger } from '../../link/metadata/ledger.ts'
 import type { LinkScope, SyncResult } from '../../link/metadata/scope.ts'
 import { AdminClient } from '../admin-client.ts'
-import { tlsFrom } from '../client-tls.ts'
+import { JAVA_TLS_PROPERTIES, STORE_PROPERTIES, tlsFrom, withoutSecret } from '../client-tls.ts'
 import { importRegistry } from '../schema/import-registry.ts'
 import { RegistryClient } from '../schema/registry-client.ts'
-import { type LinkGiven, type LinkWorld, sourceConfigOf } from './options.ts'
+import { type LinkGiven, type LinkWorld, REGISTRY_LOGIN_HINT, sourceConfigOf } from './options.ts'
 
 type Scope = Pick<LinkScope, 'destination' | 'sourceClusterId'>
 
 const IMPORT_MODE = 'import mode'
 const USER_INFO = 'basic.auth.user.info'
+const SECURITY_PROPERTY =
+  /^(schema\.registry\.(ssl|proxy)|(schema\.registry\.)?(basic|bearer)\.auth)\./
+const SUPPORTED: ReadonlySet<string> = new Set([
+  USER_INFO,
+  'ssl.enabled.protocols',
+  ...STORE_PROPERTIES,
+  ...JAVA_TLS_PROPERTIES,
+])
+/** Properties that are supported with one value. */
+const ONLY_VALUES: ReadonlyMap<string, string> = new Map([
+  ['basic.auth.credentials.source', 'USER_INFO'],
+  ['ssl.endpoint.identification.algorithm', 'HTTPS'],
+])
+
+function checkProperty(path: string, property: string, value: string): void {
+  const name = property.replace(/^schema\.registry\./, '')
+  const only = ONLY_VALUES.get(name)
+  if (!SECURITY_PROPERTY.test(property) || SUPPORTED.has(name) || value.toUpperCase() === only)
+    return
+  const problem = only === undefined ? 'is not supported' : `must be ${only}`
+  throw usage(
+    `${path}: ${withoutSecret(property)} ${problem} for the source's registry; see "Schemas" in docs/link.md`,
+  )
+}
 
 /** Its credentials and TLS settings have the names that Confluent's serializers use. */
 export async function sourceRegistry(world: LinkWorld, given: LinkGiven): Promise<RegistryClient> {
-  const url = URL.parse(given.fromRegistry ?? '')
-  if (url === null || !['http:', 'https:'].includes(url.protocol)) {
-    throw usage('--from-registry: give the URL of the registry, such as http://schemas:8081')
-  }
-  const login = `set ${USER_INFO}=USER:PASSWORD in the --from-config file`
-  if (url.username !== '' || url.password !== '')
-    throw usage(`--from-registry: remove the credentials, and ${login}`)
-  const text = (await sourceConfigOf(world, given))?.text ?? (() => '')
+  const url = new URL(given.fromRegistry!)
+  const config = await sourceConfigOf(world, given)
+  const text = config?.text ?? (() => '')
+  for (const name of config?.names ?? []) checkProperty(given.fromConfig!, name, text(name))
   const own = (name: string): string => text(`schema.registry.${name}`)
   const tls = await tlsFrom(given.fromConfig ?? '', own, world.readFile)
   if (url.protocol === 'http:' && Object.keys(tls).length > 0) {
@@ -36,7 +56,7 @@ export async function sourceRegistry(world: LinkWorld, given: LinkGiven): Promis
     hints: {
       address:
         "check --from-registry; the URL of a Chronik node's HTTP port ends in /schema-registry",
-      login: `the source's registry requires authentication; ${login}`,
+      login: `the source's registry requires authentication; ${REGISTRY_LOGIN_HINT}`,
       truststore: ' (set schema.registry.ssl.truststore.location in the --from-config file)',
     },
   })
