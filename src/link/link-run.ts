@@ -121,6 +121,10 @@ export class LinkRun {
       onUnauthorized: (group) =>
         unreadable.set(group, "the link's user lacks the Describe ACL on it in the source"),
     })
+    for (const [group, reason] of unreadable) {
+      if (!this.#unreadableGroups.has(group))
+        this.#options.log.warn("a group's offsets are not copied", { group, reason })
+    }
     this.#unreadableGroups = unreadable
     const readMs = source.env.clock.monotonicMs()
     const running = () =>
