@@ -1,6 +1,6 @@
 // A linked topic's state and lag, as the command line, the HTTP API and the metrics show them.
 
-import { LinkPhase, type TopicLink } from './topic-link.ts'
+import { knownLagOf, LinkPhase, type TopicLink } from './topic-link.ts'
 
 export const LINK_STATES = [
   'copying',
@@ -49,7 +49,7 @@ export function linkStatusOf(
     lagRecords:
       reported.length < partitionCount
         ? null
-        : reported.reduce((sum, { sourceEnd, end }) => sum + Math.max(0, sourceEnd - end), 0),
+        : reported.reduce((sum, one) => sum + knownLagOf(one), 0),
     lagSeconds:
       caughtUpAtMs < 0 || link.phase !== LinkPhase.linked ? null : Math.round(lagMs) / 1000,
     missedRecords: partitions.reduce((sum, { missed }) => sum + missed, 0),

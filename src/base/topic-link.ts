@@ -29,6 +29,8 @@ export interface PartitionLink {
   readonly index: number
   /** The log end offset here at the last report. Once the topic is promoted: the offset at which this cluster's own records begin. */
   readonly end: number
+  /** The first offset that was not copied. Only a failover's abort markers lie between it and `end`. -1 until a promotion has stored it. */
+  readonly copiedEnd: number
   /** The source's high watermark at the last report; -1: not known. */
   readonly sourceEnd: number
   /** Offsets that the source deleted before they were copied. */
@@ -54,13 +56,20 @@ export interface BatchAnchor {
   readonly recordCount: number
 }
 
+/** As the offset of a write during a promotion: it asks for the log end, and does not seal the log. */
+export const WITHOUT_SEALING = -1
+
 export const SOURCE_EPOCHS_MAX = 64
 export const STOP_REASON_LENGTH_MAX = 500
 
 export const unreportedPartition = (index: number): PartitionLink => ({
-  ...{ index, end: 0, sourceEnd: -1, missed: 0, mayLackTombstones: false },
+  ...{ index, end: 0, copiedEnd: -1, sourceEnd: -1, missed: 0, mayLackTombstones: false },
   ...{ stopped: null, epochs: [], anchor: null },
 })
+
+/** The source's offsets beyond the copy, as of the last report. */
+export const knownLagOf = ({ sourceEnd, end, copiedEnd }: PartitionLink): number =>
+  Math.max(0, sourceEnd - (copiedEnd < 0 ? end : copiedEnd))
 
 /** Only the link writes to the topic. */
 export const isLinked = (link: Pick<TopicLink, 'phase'> | undefined): boolean =>

@@ -64,6 +64,7 @@ function decideOne(state: MetadataState, change: LinkChange, context: Context): 
     return refused('INVALID_REQUEST', `The state of a partition of '${name}' is out of bounds.`)
   }
   if (action === LinkAction.finishPromotion) return finishPromotion(topic, link, partitions)
+  if (action === LinkAction.endCopy) return endCopy(topic, link, partitions)
   const generation = link.generation + 1
   if (action === LinkAction.beginPromotion) {
     if (link.phase !== LinkPhase.linked) return UNCHANGED
@@ -144,6 +145,17 @@ function update(
     changes: [...grown.changes, ...altered.changes],
     response: results.find(({ errorCode }) => errorCode !== ErrorCode.NONE) ?? DONE,
   }
+}
+
+/** A repeated promotion may find a log that is sealed already, whose end includes abort markers. */
+function endCopy(topic: TopicImage, link: TopicLink, ends: readonly PartitionLink[]): Decided {
+  if (link.phase === LinkPhase.linked) {
+    return refused('INVALID_REQUEST', `Topic '${topic.name}' is not being promoted.`)
+  }
+  const first = ends.filter(({ index }) => (link.partitions.get(index)?.copiedEnd ?? -1) < 0)
+  return link.phase === LinkPhase.promoted || first.length === 0
+    ? UNCHANGED
+    : stored(topic.id, link, first)
 }
 
 function finishPromotion(

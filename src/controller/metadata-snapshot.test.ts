@@ -217,13 +217,17 @@ const LINK = {
 } as const
 const LINKED_PARTITION = {
   ...{ index: 0, end: 2 ** 40, sourceEnd: 2 ** 41, missed: 5, mayLackTombstones: true },
-  ...{ stopped: 'diverged', epochs: [{ epoch: 7, startOffset: 9 }] },
+  ...{ copiedEnd: -1, stopped: 'diverged', epochs: [{ epoch: 7, startOffset: 9 }] },
   anchor: { offset: 11, crc: 0xfedc_ba98, recordCount: 2 },
 }
 const LINKS: readonly MetadataRecord[] = [
   { type: 'level', level: 14 },
   { ...LINK, sequence: 1, partitions: [LINKED_PARTITION] },
   { ...LINK, sequence: 2, partitions: [] },
+]
+const PROMOTED_LINK: readonly MetadataRecord[] = [
+  ...LINKS,
+  { ...LINK, sequence: 2, phase: 2, partitions: [{ ...LINKED_PARTITION, copiedEnd: 2 ** 40 - 2 }] },
 ]
 
 /** By level of formats. */
@@ -238,6 +242,7 @@ const STATES: Readonly<Record<string, MetadataState>> = {
   'metadata-snapshot-bucket-lease': BUCKET_LEASE.reduce(applyRecord, STATE),
   'metadata-snapshot-group-configs': GROUP_CONFIGS.reduce(applyRecord, STATE),
   'metadata-snapshot-links': LINKS.reduce(applyRecord, STATE),
+  'metadata-snapshot-promoted-link': PROMOTED_LINK.reduce(applyRecord, STATE),
 }
 const fixtureOf = (name: string): string => join(import.meta.dirname, 'fixtures', `${name}.bin`)
 

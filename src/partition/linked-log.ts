@@ -2,7 +2,13 @@
 // earlier generations, and at promotion ends what the source's producers left behind.
 
 import { asOffset, type LeaderEpoch } from '../base/brand.ts'
-import { isLinked, linkedTopicMessage, LinkPhase, type TopicLink } from '../base/topic-link.ts'
+import {
+  isLinked,
+  linkedTopicMessage,
+  LinkPhase,
+  type TopicLink,
+  WITHOUT_SEALING,
+} from '../base/topic-link.ts'
 import type { Clock } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { BATCH_HEADER_BYTES, nextOffsetAt, batchBytesAt } from '../records/batch-header.ts'
@@ -14,7 +20,7 @@ import type { ProduceRefused, ProduceTarget } from './produce.ts'
 
 export interface LinkedWrite {
   readonly generation: number
-  /** Where `records` begin. They are left out if the log is already longer. */
+  /** Where `records` begin. They are left out if the log is already longer. See also `WITHOUT_SEALING`. */
   readonly at: number
   /** The source's log start offset, which this log follows as far as it reaches. */
   readonly logStart: number
@@ -102,7 +108,8 @@ export class LinkedLog {
       return linkedFailure(ErrorCode.NOT_LEADER_OR_FOLLOWER)
     }
     if (this.isFenced(write)) return linkedFailure(ErrorCode.FENCED_STATE_EPOCH)
-    const isSealing = this.#options.link()?.phase === LinkPhase.promoting
+    const isSealing =
+      this.#options.link()?.phase === LinkPhase.promoting && write.at !== WITHOUT_SEALING
     const aborted = isSealing ? producers.state.ledger.openCount : 0
     const failure = isSealing ? this.seal() : this.#append(write)
     if (failure !== undefined) return failure

@@ -42,7 +42,7 @@ import {
 import { holdsRegistry, releaseRegistry } from './schemas.ts'
 import { linkOptionsOf } from './start.ts'
 import { describeLinks } from '../../link/link-state.ts'
-import { isLinked, LinkPhase } from '../../base/topic-link.ts'
+import { isLinked, knownLagOf, LinkPhase } from '../../base/topic-link.ts'
 
 export interface SwitchGiven extends LinkGiven {
   readonly yes?: boolean
@@ -186,9 +186,7 @@ export function failoverAction(
 }
 
 function possiblyMissing({ name: topic, caughtUpAtMs, partitions }: LinkedTopic): TopicRemark {
-  const known = sumOf([...partitions.values()], ({ sourceEnd, end }) =>
-    Math.max(0, sourceEnd - end),
-  )
+  const known = sumOf([...partitions.values()], knownLagOf)
   const since =
     caughtUpAtMs < 0
       ? 'records of any age, because the first copy was not complete'

@@ -81,6 +81,7 @@ export class PartitionCopy implements Followed, Sendable {
       ...{ index: this.partition, end, stopped, epochs, anchor },
       sourceEnd: isKnown ? Math.max(end, this.cursor.highWatermark) : this.#before.sourceEnd,
       missed: this.#before.missed + this.cursor.missed,
+      copiedEnd: -1,
       mayLackTombstones: this.cursor.mayLackTombstones,
     }
   }

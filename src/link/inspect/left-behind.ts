@@ -45,7 +45,7 @@ export async function findLeftBehind({
         topic,
         partition,
         at: 'end' as const,
-        end: link.partitions.get(partition)?.end ?? 0,
+        end: link.partitions.get(partition)?.copiedEnd ?? 0,
       }))
   })
   const ends = await findOffsets(source, promoted)

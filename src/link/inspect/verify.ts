@@ -7,7 +7,6 @@ import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster, TopicInfo } from '../../client/cluster.ts'
 import { findOffsets, type TopicPartition } from '../../client/partition-offsets.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
-import { isControlAt } from '../../records/batch-header.ts'
 import { BadBatchError } from '../../records/read.ts'
 import { describeLinks } from '../link-state.ts'
 import type { LinkedTopic } from '../link-types.ts'
@@ -22,7 +21,7 @@ export interface VerifiedTopic {
   readonly equalRecords: number
   /** Offsets of the source that are not copied yet, or lie behind an open transaction. */
   readonly notCompared: number
-  /** The first difference of each partition; partition null: of the whole topic. */
+  /** The first difference of each partition, and its offsets beyond a promoted copy; partition null: of the whole topic. */
   readonly differences: readonly { readonly partition: number | null; readonly message: string }[]
 }
 
@@ -31,7 +30,7 @@ interface Subject extends TopicPartition {
   readonly isCompacted: boolean
 }
 
-type VerifiedPartition = Comparison & { readonly notCompared: number }
+type VerifiedPartition = Comparison & { readonly notCompared: number; readonly late: string | null }
 
 /** Retention may overtake a comparison, which then begins again. */
 const ATTEMPTS_MAX = 5
@@ -77,7 +76,7 @@ export async function verifyLink(
       notCompared: partitions.reduce((sum, { notCompared }) => sum + notCompared, 0),
       differences: [
         { partition: null, difference: problemOf(topic) ?? null },
-        ...partitions,
+        ...partitions.flatMap((one) => [one, { ...one, difference: one.late }]),
       ].flatMap(({ partition, difference }) =>
         difference === null ? [] : { partition, message: difference },
       ),
@@ -106,7 +105,7 @@ async function verifyPartition(scope: LinkScope, subject: Subject): Promise<Veri
       return await comparePartition(scope, subject)
     } catch (error) {
       if (error instanceof BadBatchError)
-        return { records: 0, notCompared: 0, difference: error.message }
+        return { records: 0, notCompared: 0, late: null, difference: error.message }
       const isOvertaken = error instanceof KafkaError && error.error === 'OFFSET_OUT_OF_RANGE'
       if (!isOvertaken || attempt === ATTEMPTS_MAX) throw error
     }
@@ -122,7 +121,7 @@ async function comparePartition(
   const there = await boundsOf(source, subject)
   const isPromoted = !isLinked(subject.link)
   const reported = subject.link.partitions.get(subject.partition)
-  const copiedEnd = isPromoted ? (reported?.end ?? 0) : here.end
+  const copiedEnd = isPromoted ? (reported?.copiedEnd ?? 0) : here.end
   const start = Math.max(here.start, there.start)
   const end = Math.min(copiedEnd, here.stable, there.stable)
   let { records, difference }: Comparison =
@@ -132,15 +131,7 @@ async function comparePartition(
           () => [storedBatches(source, subject, start), storedBatches(destination, subject, start)],
           { ...subject, start, end },
         )
-  if (isPromoted && copiedEnd < there.end) difference ??= lateText(copiedEnd, there.end)
-  // A failover appends abort markers, which the source lacks.
-  if (
-    copiedEnd > there.end &&
-    !(
-      isPromoted &&
-      (await hasOnlyMarkers(destination, subject, Math.max(start, there.end), copiedEnd))
-    )
-  ) {
+  if (copiedEnd > there.end) {
     difference ??= `the copy ends at offset ${copiedEnd}, and the source at ${there.end}`
   }
   if (!isPromoted && here.start > there.start) {
@@ -150,20 +141,8 @@ async function comparePartition(
     difference ??= `the transaction at offset ${here.stable} is open only here`
   }
   difference ??= reported?.stopped ?? null
-  return { records, difference, notCompared: Math.max(0, there.end - Math.max(start, end)) }
-}
-
-async function hasOnlyMarkers(
-  cluster: Cluster,
-  partition: TopicPartition,
-  start: number,
-  end: number,
-): Promise<boolean> {
-  for await (const { bytes, next } of storedBatches(cluster, partition, start)) {
-    if (next > end) break
-    if (!isControlAt(bytes, 0)) return false
-  }
-  return true
+  const late = isPromoted && copiedEnd < there.end ? lateText(copiedEnd, there.end) : null
+  return { records, difference, late, notCompared: Math.max(0, there.end - Math.max(start, end)) }
 }
 
 async function boundsOf(cluster: Cluster, { topic, partition }: TopicPartition) {

@@ -30,6 +30,7 @@ const partitionLink = struct([
     'anchor',
     nullable(struct([field('offset', int64), field('crc', uint32), field('recordCount', int32)])),
   ),
+  field('copiedEnd', int64, { tag: 0, default: -1 }),
 ])
 
 /** A `TopicLink`. The metadata log stores it in this form too. */
@@ -76,6 +77,8 @@ export const LinkAction = {
   beginPromotion: 4,
   /** Makes the topic writable. `partitions` has the end of each sealed log. */
   finishPromotion: 5,
+  /** Stores the `copiedEnd` of `partitions`, before their logs are sealed. The first value stays. */
+  endCopy: 6,
 } as const
 
 /** Each action reads only the fields that it needs. */

@@ -1,6 +1,7 @@
 // Compares the destination with the source, as consumers see them.
 
 import { isDeepStrictEqual } from 'node:util'
+import type { PartitionLink } from '../../../src/base/topic-link.ts'
 import { listTopics } from '../../../src/client/admin-topics.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import type { TopicPartition } from '../../../src/client/partition-offsets.ts'
@@ -70,7 +71,7 @@ export function isPrefix(copy: LogDump, original: LogDump): boolean {
 export async function checkFailedOver(
   world: LinkWorld,
   place: TopicPartition,
-  sealedAt: number,
+  { end: sealedAt, copiedEnd }: PartitionLink,
 ): Promise<void> {
   const { from, to } = world
   const fail = (text: string): void => world.report('copy-differs', nameOf(place), text)
@@ -82,7 +83,8 @@ export async function checkFailedOver(
   if (place.topic === COMPACTED.topic) return
   const isData = ({ value }: DumpedRecord): boolean => value !== 'marker'
   const end = (copy.records.findLast(isData)?.offset ?? -1) + 1
-  if (!isPrefix({ ...copy, end }, await dumpLog(from, place)))
+  if (end > copiedEnd) fail(`offset ${end - 1} lies beyond the stored end of the copy`)
+  if (!isPrefix({ ...copy, end: copiedEnd }, await dumpLog(from, place)))
     fail("the log is not a prefix of the source's")
   const original = await dumpLog(from, place, 'read_committed')
   const visible = new Set(original.records.map(({ offset }) => offset))

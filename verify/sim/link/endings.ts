@@ -53,8 +53,8 @@ export const ENDING_RUNS: Readonly<Record<LinkPlan['ending'], Ending>> = {
     const names = new Set([...promoted, ...alreadyPromoted].map(({ name }) => name))
     for (const { name: topic, partitions } of await describeLinks(world.to)) {
       if (!names.has(topic)) continue
-      for (const { index, end } of partitions.values())
-        await checkFailedOver(world, { topic, partition: index }, end)
+      for (const state of partitions.values())
+        await checkFailedOver(world, { topic, partition: state.index }, state)
     }
     await checkSharedProducerId(world)
   },
