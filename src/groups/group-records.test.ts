@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { ZERO_UUID } from '../protocol/schema.ts'
-import { decodeGroupRecord, encodeGroupRecord } from './group-records.ts'
+import { decodeGroupRecord, encodeGroupRecord, LINKED_OFFSET_EPOCH } from './group-records.ts'
 
 const hex = (bytes: Uint8Array | null): string => Buffer.from(bytes ?? []).toString('hex')
 
@@ -55,6 +55,18 @@ test('keys and values are laid out as in Kafka', () => {
   )
   const gone = encodeGroupRecord({ type: 'group', group: 'g', metadata: null })
   assert.deepEqual([hex(gone.key), gone.value], ['0002' + '000167', null])
+})
+
+test('an offset that a cluster link has copied keeps its bytes', () => {
+  const entry = {
+    ...{ offset: 7, leaderEpoch: LINKED_OFFSET_EPOCH, metadata: 'm', commitTimestampMs: 9 },
+    ...{ expireTimestampMs: -1, topicId: 'BQUFBQUFBQUFBQUFBQUFBQ' },
+  }
+  const record = { type: 'offset', group: 'g', topic: 't', partition: 3, entry } as const
+  const stored = '00040000000000000007fffffffe026d0000000000000009010010' + '05'.repeat(16)
+  const { key, value } = encodeGroupRecord(record)
+  assert.equal(hex(value), stored)
+  assert.deepEqual(decodeGroupRecord({ key, value: Buffer.from(stored, 'hex') }), record)
 })
 
 test('what is written is read back, sharing no memory', () => {

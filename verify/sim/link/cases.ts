@@ -3,6 +3,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Level } from '../../../src/base/format-level.ts'
+import { LinkPhase } from '../../../src/base/topic-link.ts'
+import { addAccessRules } from '../../../src/client/admin-access.ts'
 import { alterConfig, describeConfig } from '../../../src/client/admin-configs.ts'
 import { deleteRecordsBefore, deleteTopic } from '../../../src/client/admin-topics.ts'
 import { GroupConsumer } from '../../../src/client/group-consumer.ts'
@@ -12,17 +14,23 @@ import {
   resetShareOffsets,
 } from '../../../src/client/share/admin-share-offsets.ts'
 import { ShareConsumer } from '../../../src/client/share/share-consumer.ts'
+import { findLeftBehind, lateText } from '../../../src/link/inspect/left-behind.ts'
+import { verifyLink } from '../../../src/link/inspect/verify.ts'
 import { alterLinks } from '../../../src/link/link-state.ts'
 import { PromotionRefused } from '../../../src/link/link-types.ts'
 import { failover, promote } from '../../../src/link/promotion.ts'
 import { SIM_S3_CONFIGS, SimS3 } from '../../../src/objects/testing/sim-s3.ts'
+import { LinkedLog } from '../../../src/partition/linked-log.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
 import {
   commitLinkedOffsets,
   LinkAction,
   writeLinked,
 } from '../../../src/protocol/messages/link.ts'
+import { offsetFetch } from '../../../src/protocol/messages/offset-fetch.ts'
 import { buildBatch } from '../../../src/records/build.ts'
+import { PatternType, Permission } from '../../../src/security/access-rule.ts'
+import { AclOperation, AclResource } from '../../../src/security/rights.ts'
 import { BackedUp } from '../../../src/server/testing/backed-up.ts'
 import {
   commitAt,
@@ -34,6 +42,7 @@ import {
 import { copyOf, restoreOf } from '../../../src/server/testing/restored.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 import { initialized, transact, valuesOf } from '../../../src/server/testing/transaction-script.ts'
+import { replace } from '../replace.ts'
 
 const A = { topic: 'a', partition: 0 }
 const TOPIC_A = { type: 'topic', name: 'a' } as const
@@ -58,6 +67,15 @@ async function started(
   }
   const { from, to, settle, source } = pair
   return { pair, from, to, settle, write, pass: (ms: number) => source.pass(ms) }
+}
+
+async function scopeOf(pair: LinkedClusters) {
+  return { ...pair.process(), sourceClusterId: (await pair.stateOf('a')).sourceClusterId }
+}
+
+async function differencesOf(pair: LinkedClusters): Promise<string[]> {
+  const topics = await pair.settle(verifyLink(await scopeOf(pair), () => undefined))
+  return topics.flatMap(({ differences }) => differences.map(({ message }) => message))
 }
 
 test('a copied transaction stays open, and retention waits, until the failover', async () => {
@@ -315,4 +333,117 @@ test('a topic that was promoted from another source is skipped until it is delet
   await settle(deleteTopic(to, 'a'))
   await pass(12_000)
   assert.equal(run.progress.topics.length, 1)
+})
+
+for (const kind of ['a', 'an interrupted']) {
+  test(`the abort markers of ${kind} failover hide no late write`, async () => {
+    const { pair, from, to, settle, write, pass } = await started()
+    const writer = await settle(initialized(from, 'w'))
+    await settle(transact(writer, { topic: 'a', values: ['open'], end: 'open' }))
+    await pair.linkFor(2_000)
+    if (kind === 'an interrupted') {
+      const first = pair.process()
+      const restore = replace(LinkedLog.prototype, 'seal', (_self, seal) => {
+        first.host.kill()
+        return seal()
+      })
+      await Promise.race([failover(first), pass(2_000)]).finally(restore)
+      pair.destination.kill(1)
+      await pair.destination.boot(1)
+      assert.equal((await pair.stateOf('a')).phase, LinkPhase.promoting)
+      assert.equal((await settle(dumpLog(to, A))).end, 2)
+    }
+    assert.deepEqual((await settle(failover(pair.process()))).aborted, [{ ...A, transactions: 1 }])
+    assert.deepEqual(await differencesOf(pair), [])
+    await write(1)
+    assert.deepEqual(await differencesOf(pair), [lateText(1, 2)])
+    const { late } = await settle(findLeftBehind(await scopeOf(pair)))
+    assert.deepEqual(late, [{ ...A, kind: 'written', message: lateText(1, 2) }])
+    await settle(writer.commit())
+    await pass(500)
+    assert.deepEqual(await differencesOf(pair), [
+      'the transaction at offset 0 is aborted only here',
+      lateText(1, 3),
+    ])
+  })
+}
+
+test('verify finds a transaction whose marker the copy lacks', async () => {
+  const { pair, from, to, settle } = await started()
+  const writer = await settle(initialized(from, 'w'))
+  await settle(transact(writer, { topic: 'a', values: ['open'], end: 'open' }))
+  await pair.linkFor(2_000)
+  assert.deepEqual(await differencesOf(pair), [])
+  await settle(writer.commit())
+  await pair.source.pass(500)
+  assert.deepEqual(await differencesOf(pair), [])
+  const { topicId, generation } = await pair.stateOf('a')
+  const records = buildBatch([{ key: null, value: null, timestampMs: 1 }])
+  new DataView(records.buffer, records.byteOffset).setBigInt64(0, 1n) // base offset
+  const writes = [{ topicId, generation, partition: 0, at: 1, logStart: 0, records }]
+  await settle((await settle(to.anyConnection())).request(writeLinked, () => ({ writes })))
+  assert.deepEqual(await differencesOf(pair), ['the transaction at offset 0 is open only here'])
+})
+
+test('clients see leader epoch -1 in a copied offset', async () => {
+  const { pair, from, to, settle, write } = await started()
+  await write(1)
+  await settle(commitAt(from, 'g', A, 1))
+  await pair.linkFor(4_000)
+  const node = await settle(to.anyConnection())
+  for (const topics of [null, [{ name: 'a', partitionIndexes: [0] }]]) {
+    const group = { groupId: 'g', topics }
+    const single = await settle(node.request(offsetFetch, () => group, { versionMax: 7 }))
+    const { groups } = await settle(
+      node.request(offsetFetch, () => ({ groups: [group] }), { versionMax: 9 }),
+    )
+    for (const response of [single, groups[0]!]) {
+      const { committedOffset, committedLeaderEpoch } = response.topics[0]!.partitions[0]!
+      assert.deepEqual([committedOffset, committedLeaderEpoch], [1, -1])
+    }
+  }
+})
+
+test('a group that the user may not describe is reported, and holds back only the promotion', async (t) => {
+  const config = {
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'allow.everyone.if.no.acl.found': 'true',
+  }
+  const { pair, from, to, settle, write, pass } = await started({}, { config })
+  await write(1)
+  for (const group of ['g', 'hidden']) await settle(commitAt(from, group, A, 1))
+  const deny = {
+    ...{ resourceType: AclResource.group, resourceName: 'hidden', principal: 'User:*', host: '*' },
+    patternType: PatternType.literal,
+    operation: AclOperation.describe,
+    permission: Permission.deny,
+  }
+  await settle(addAccessRules(from, [deny]))
+  const { log } = pair.process()
+  const warn = t.mock.method(log, 'warn')
+  const { run } = pair.link({ log })
+  await pass(4_000)
+  assert.deepEqual(
+    warn.mock.calls.map((call) => call.arguments[1]?.['group']),
+    ['hidden'],
+  )
+  assert.match(run.progress.skippedGroups.get('hidden')!, /lacks the Describe ACL/)
+  assert.equal(await settle(committedAt(to, 'g', A)), 1)
+  await assert.rejects(settle(promote(pair.process())), /offsets of group hidden/)
+  assert.equal((await settle(promote(pair.process({ copiesGroups: false })))).promoted.length, 1)
+})
+
+test("the source's brokers share one rate limit, and idle time earns no burst", async () => {
+  const { pair, from, settle, pass } = await started({}, { nodes: 3 })
+  await pair.source.create('b', { partitions: 3 })
+  const { run } = pair.link({ bytesPerSecondMax: 2_000 })
+  await pass(10_000)
+  const startMs = pair.source.simulation.nowMs
+  for (let i = 0; i < 60; i++)
+    await settle(writeBatch(from, { topic: 'b', partition: i % 3 }, ['v'.padEnd(430)]))
+  await pass(startMs + 10_000 - pair.source.simulation.nowMs)
+  const { copiedBytes } = run.progress
+  assert.ok(copiedBytes >= 18_000 && copiedBytes <= 22_500, `${copiedBytes} bytes`)
+  await pass(7_000)
+  assert.equal(run.progress.copiedRecords, 60)
 })
