@@ -275,14 +275,14 @@ test('a login that ends sometime is renewed on the same connection, by the same 
   await client.closed
 })
 
-test('whoever does not renew it is disconnected at the next request', async (t) => {
-  const { rig, open } = await loginRig(t, { 'connections.max.reauth.ms': '1' })
-  const connection = await open({ mechanism: 'PLAIN', user: 'alice', password: 'wonder=land, é' })
+test('a client that does not re-authenticate is disconnected at its next request', async (t) => {
+  const { rig } = await loginRig(t, { 'connections.max.reauth.ms': '1' })
+  const client = await rig.connect(LISTENER)
+  await client.send(APIS.SaslHandshake, 1, { mechanism: 'PLAIN' })
+  const authBytes = plainToken({ user: 'alice', password: 'wonder=land, é' })
+  assert.equal((await client.send(APIS.SaslAuthenticate, 2, { authBytes })).errorCode, 0)
   await new Promise((resolve) => rig.env.timers.after(5, () => resolve(undefined)))
-  await assert.rejects(
-    connection.request(APIS.Metadata, () => topics),
-    /closed/,
-  )
+  await assert.rejects(client.send(APIS.Metadata, 12, topics), /closed/)
 })
 
 test('a login by a token holds as long as the token', async (t) => {

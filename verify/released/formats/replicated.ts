@@ -131,6 +131,7 @@ const laterParts: readonly string[] = [
   'metadataGroup',
   'members',
   'removedMembers',
+  'links',
   'tiers',
   'formerManifests',
   'bucketLease',
