@@ -79,7 +79,7 @@ export class StopOrder {
     return this.#own.turn
   }
 
-  /** Takes a later turn. That is safe before this node has acted on its turn: whoever was to go first still does. */
+  /** Takes a later turn. That is safe before this node has acted on its turn: a node that was to go first still does. */
   postpone(turn: number): void {
     this.#own = { ...this.#own, turn: Math.max(turn, this.#own.turn) }
   }

@@ -34,8 +34,6 @@ export interface LinkedResult {
   readonly logStart: number
   /** Committed. No earlier generation will append after it. */
   readonly end: number
-  /** The number of open transactions that sealing has aborted. */
-  readonly aborted: number
 }
 
 interface LinkedLogOptions extends Pick<ProduceTarget, 'log' | 'producers' | 'traffic'> {
@@ -110,7 +108,6 @@ export class LinkedLog {
     if (this.isFenced(write)) return linkedFailure(ErrorCode.FENCED_STATE_EPOCH)
     const isSealing =
       this.#options.link()?.phase === LinkPhase.promoting && write.at !== WITHOUT_SEALING
-    const aborted = isSealing ? producers.state.ledger.openCount : 0
     const failure = isSealing ? this.seal() : this.#append(write)
     if (failure !== undefined) return failure
     const end = log.logEnd
@@ -119,7 +116,7 @@ export class LinkedLog {
     if (errorCode === ErrorCode.NONE && logStart > log.logStart) {
       errorCode = await this.#options.advanceLogStart(logStart)
     }
-    return { errorCode, errorMessage: null, logStart: log.logStart, end: end.offset, aborted }
+    return { errorCode, errorMessage: null, logStart: log.logStart, end: end.offset }
   }
 
   isFenced({ generation, records }: LinkedWrite): boolean {
@@ -197,5 +194,5 @@ export function linkedFailure(
   errorCode: ErrorCode,
   errorMessage: string | null = null,
 ): LinkedResult {
-  return { errorCode, errorMessage, logStart: -1, end: -1, aborted: 0 }
+  return { errorCode, errorMessage, logStart: -1, end: -1 }
 }

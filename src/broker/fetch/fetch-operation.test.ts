@@ -1,4 +1,4 @@
-// A fetch by itself: when it has enough, and what happens while it reads from disk.
+// A single fetch: when it has enough, and what happens while it reads from disk.
 
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'

@@ -9,7 +9,7 @@ import { SourceCursor } from './source-cursor.ts'
 import type { TopicCopy } from './topic-copy.ts'
 import { WriteQueue } from './write-queue.ts'
 
-/** Begins a stored reason that clears by itself. */
+/** Begins a stored reason that clears automatically. */
 const WAITING = 'waiting: '
 export const STOPPED_ADVICE =
   'Nothing was deleted here. Keep the copy with "chronik link failover --topic", or delete the topic here to copy it again'

@@ -19,7 +19,7 @@ interface Quota {
 }
 
 const keyOf = ({ entity, name }: Quota): string => `${quotaEntityKey(entity)} ${name}`
-/** Stored in the ledger. It includes the value, so that a quota belongs to whoever changed it last. */
+/** Stored in the ledger. It includes the value, so that a quota that an operator changes stops being the link's. */
 const itemOf = (quota: Quota): string => `${keyOf(quota)}=${quota.value}`
 
 function textOf({ entity, name, value }: Quota): string {

@@ -131,12 +131,7 @@ export const writeLinked = api({
   ]),
   response: struct([
     THROTTLE,
-    field(
-      'results',
-      array(
-        struct([...ERROR, field('logStart', int64), field('end', int64), field('aborted', int32)]),
-      ),
-    ),
+    field('results', array(struct([...ERROR, field('logStart', int64), field('end', int64)]))),
   ]),
 })
 
