@@ -59,9 +59,10 @@ export function chooseMetadataVoters(group: GroupMembership, context: QuorumCont
       if (chosen.length < size && !chosen.some(clashes)) chosen.push(node)
     }
   }
-  // The quorum grows only with nodes that are up. It waits for one that is down rather than shrink.
+  // The quorum grows only with nodes that are up. It waits for one that is down rather than shrink below three, but not to keep five:
+  // that would block a removal, and five voters with one down survive no more failures than three.
   const sizeMax = oddQuorumSize(machineCount(nodes))
-  const sizeMin = Math.min(sizeMax, oddQuorumSize(voters.length))
+  const sizeMin = Math.min(sizeMax, oddQuorumSize(voters.length), 3)
   const size = Math.max(sizeMin, oddQuorumSize(machineCount([...present, ...spare])))
   take(present, size, 'new')
   take(spare, size, 'new')

@@ -224,6 +224,7 @@ test('metadata voters spread over racks and machines, and grow only with nodes t
     ['a1 a1 a2', [1], [1]],
     ['a a a a a-', [1, 2, 3], [1, 2, 3]],
     ['a a a-', [1, 2, 9], [1, 2, 3]],
+    ['a a a a a-', [1, 2, 3, 4, 9], [1, 2, 3]],
     ['a a- a a a a a', [1, 2, 3, 4, 5, 6, 7], [1, 3, 4, 5, 6]],
   ]
   for (const [nodes, voters, expected] of cases) {
