@@ -8,7 +8,7 @@ const values = (prefix: string, count: number): string[] =>
   Array.from({ length: count }, (_, i) => `${prefix} ${i}`)
 
 export async function stopOnDivergence(migration: Migration): Promise<void> {
-  const { from, to, source, admin } = migration
+  const { from, to, source } = migration
   const [first, second] = [source.brokers[0]!, source.brokers[1]!]
   const unclean = { 'unclean.leader.election.enable': 'true' }
   const harmed = ['diverged', 'recreated']
@@ -30,7 +30,8 @@ export async function stopOnDivergence(migration: Migration): Promise<void> {
   // Batches of the same sizes, so that the copy ends at a batch boundary of the new log too.
   for (const prefix of ['other', 'more']) await produce(from, 'diverged', values(prefix, 10))
   assert.equal((await dump(from, 'diverged'))[10]?.[5], 'other 0', 'the election was unclean')
-  await first.start()
+  await migration.restartBroker(0)
+  const { admin } = migration
   await admin.deleteTopics({ topics: ['recreated'], timeout: 60_000 })
   await waitFor('the deletion', 60_000, async () =>
     (await admin.listTopics()).includes('recreated') ? undefined : true,

@@ -114,13 +114,14 @@ async function killNode({ nodes }: Migration): Promise<void> {
 }
 
 /** Returns when the broker is in sync again: Kafka may lose acknowledged records if the other one dies sooner. */
-async function killBroker({ source, admin }: Migration, id: number, also?: Program): Promise<void> {
+async function killBroker(migration: Migration, id: number, also?: Program): Promise<void> {
+  const { source } = migration
   await source.brokers[id]!.kill()
   await also?.stop()
   await sleep(source.sessionTimeoutMs + 1000)
-  await source.brokers[id]!.start()
+  await migration.restartBroker(id)
   await waitFor('the in-sync replicas of the source', 120_000, async () => {
-    const { topics } = await admin.fetchTopicMetadata()
+    const { topics } = await migration.admin.fetchTopicMetadata()
     const partitions = topics.flatMap((topic) => topic.partitions)
     return partitions.every(({ isr, replicas }) => isr.length === replicas.length)
       ? true

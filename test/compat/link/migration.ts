@@ -20,7 +20,7 @@ export class Migration {
   readonly source: KafkaSource
   readonly nodes: ClusterProcesses
   /** Of the source. */
-  readonly admin: kafkajs.Admin
+  admin: kafkajs.Admin
   readonly from: string
   readonly to: string
 
@@ -30,9 +30,21 @@ export class Migration {
     this.nodes = nodes
     this.from = source.bootstrap
     this.to = nodes.bootstrap()
+    this.admin = this.#newAdmin()
+  }
+
+  /** kafkajs fails its next request to a broker that was restarted, so the admin client is replaced too. */
+  async restartBroker(id: number): Promise<void> {
+    await this.source.brokers[id]!.start()
+    await this.admin.disconnect()
+    this.admin = this.#newAdmin()
+    await this.admin.connect()
+  }
+
+  #newAdmin(): kafkajs.Admin {
     const brokers = this.from.split(',')
     const retry = { retries: 10, maxRetryTime: 5000 }
-    this.admin = new kafkajs.Kafka({ brokers, retry, logLevel: kafkajs.logLevel.NOTHING }).admin()
+    return new kafkajs.Kafka({ brokers, retry, logLevel: kafkajs.logLevel.NOTHING }).admin()
   }
 
   /** In the source, with a replica on every broker, and broker 0 as the leader of partition 0. */

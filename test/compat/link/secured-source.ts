@@ -99,11 +99,17 @@ export async function startSecuredSource(
       ),
     ],
   }
+  // As in Java, a JKS keystore does not make the issuer of its key trusted.
+  const jksTruststore = `${ca}.jks`
+  await runOk('keytool', [
+    ...['-J-XX:TieredStopAtLevel=1', '-importcert', '-noprompt', '-file', ca],
+    ...['-keystore', jksTruststore, '-storetype', 'JKS', '-storepass', PASSWORD],
+  ])
   for (const [type, location] of Object.entries(client)) {
     logins[`mtls-${type}`] = [
       ...at('SSL'),
       ...store('key', location, type),
-      ...store('trust', location, type),
+      ...store('trust', type === 'JKS' ? jksTruststore : location, type),
     ]
   }
   const files = Object.entries(logins).map(([name, lines]) => [
