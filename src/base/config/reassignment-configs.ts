@@ -25,7 +25,7 @@ export const reassignmentConfigs = {
       "The maximum rate at which a node copies records for new replicas. Unlike Kafka's throttles, it applies to every topic.",
   }),
   'chronik.reassignment.partitions.per.node.max': intConfig({
-    default: 16,
+    default: 4,
     min: 1,
     max: 1000,
     dynamic: 'cluster-wide',
