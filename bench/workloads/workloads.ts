@@ -35,7 +35,7 @@ export const workloads: readonly Workload[] = [
   openTransactions,
 ]
 
-/** What `npm run bench` measures by default, within an hour on two cores. The other workloads run when they are named. */
+/** What `npm run bench` measures by default. The other workloads run when they are named. */
 export const STANDARD_WORKLOADS: readonly string[] = [
   'keyed-100',
   'keyed-1000',
