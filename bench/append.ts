@@ -68,7 +68,7 @@ const firstPort = await freePorts(2 * nodes)
 const directory = mkdtempSync(path.join(tmpdir(), 'chronik-append-'))
 const config = Object.fromEntries(options.config.map((pair) => pair.split('=')))
 prepareThreads()
-const execArgv = ['--max-semi-space-size=16', ...process.execArgv]
+const execArgv = ['--max-semi-space-size=8', ...process.execArgv]
 const children = idsByProcess.map(() =>
   fork(path.join(import.meta.dirname, 'append/nodes.ts'), { execArgv }),
 )

@@ -87,7 +87,7 @@ async function backlog(source: Stage): Promise<void> {
   const records = (Number(given.megabytes) * 1e6) / RECORD_BYTES
   await source.createTopic(topic, 12)
   const what = { access: source.access, topic, recordBytes: RECORD_BYTES, settings: ['acks=all'] }
-  await producerPerformance(what, { records, warmupRecords: 1 }, TIMEOUT_MS)
+  await producerPerformance(what, records, TIMEOUT_MS)
   await runOk('sync', [], { timeoutMs: TIMEOUT_MS })
   for (const copier of ['chronik link', 'MirrorMaker 2']) {
     await withSystem('chronik', async (destination) => {

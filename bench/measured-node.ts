@@ -25,7 +25,7 @@ export class MeasuredNode {
     const program = path.join(import.meta.dirname, 'metrics-node.ts')
     const args = [kafkaPort, kafkaPort + 1, path.join(this.directory, 'data')].map(String)
     // As bin/chronik does; and with functions that were inlined still told apart.
-    const execArgv = ['--max-semi-space-size=16', '--detailed-line-info']
+    const execArgv = ['--max-semi-space-size=8', '--detailed-line-info']
     this.#child = fork(program, args, { execArgv })
   }
 

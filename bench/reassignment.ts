@@ -141,7 +141,7 @@ async function copy(stage: Stage, cluster: Cluster): Promise<void> {
   await createTopic(cluster, { name: TOPIC, partitions: 1, replicationFactor: 1 })
   const settings = ['batch.size=1000000', 'linger.ms=5']
   const load = { access: stage.access, topic: TOPIC, recordBytes: 1000, settings }
-  await producerPerformance(load, { records: megabytes * 1000, warmupRecords: 1 }, WAIT_MS_MAX)
+  await producerPerformance(load, megabytes * 1000, WAIT_MS_MAX)
   const measure = async (limit: string, rateMax: number): Promise<void> => {
     const [replicas = []] = await replicasOf(cluster)
     const targets = [{ partition: 0, replicas: [spareNode(stage, replicas)] }]

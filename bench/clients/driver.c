@@ -309,7 +309,6 @@ static void printLatency(const char *name, const Histogram *histogram) {
 }
 
 int main(int argc, char **argv) {
-  int64_t begunUs = nowUs();
   takeArguments(argc, argv);
   // Records are windows of one pool of random bytes, so that nothing on the way can compress them.
   pool = malloc(POOL_BYTES + recordBytes);
@@ -344,6 +343,6 @@ int main(int argc, char **argv) {
   printf(",\"givenUp\":%llu", (unsigned long long)sent->givenUp.count);
   printLatency("acknowledgement", &sent->latency);
   printLatency("endToEnd", &got->latency);
-  printf(",\"firstMs\":%.1f,\"gapMs\":%.1f,\"clientCpuSeconds\":%.2f}\n", (sent->firstUs - begunUs) / 1e3, sent->gapUs / 1e3, cpu);
+  printf(",\"firstAtMs\":%.1f,\"gapMs\":%.1f,\"clientCpuSeconds\":%.2f}\n", sent->firstUs / 1e3, sent->gapUs / 1e3, cpu);
   return sent->failed > 0 || unread > 0;
 }

@@ -25,8 +25,8 @@ export interface Driven {
   readonly acknowledgement: Latency
   /** From when a record was due until a consumer had it. */
   readonly endToEnd: Latency
-  /** From the start of the client to the first acknowledgement. */
-  readonly firstMs: number
+  /** The time of the first acknowledgement, on the clock of `process.hrtime`. */
+  readonly firstAtMs: number
   /** The longest time between two acknowledgements of one producer, after the warm-up. */
   readonly gapMs: number
   /** After the warm-up. */

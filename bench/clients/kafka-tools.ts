@@ -6,7 +6,6 @@ import { createInterface } from 'node:readline'
 import { kafkaLibraries } from '../../test/compat/install.ts'
 import { ended, runOk } from '../../src/chaos/processes/process.ts'
 import type { MeasuredAccess } from '../systems/secured.ts'
-import type { Latency } from './driver.ts'
 
 export interface Produce {
   readonly access: MeasuredAccess
@@ -16,15 +15,9 @@ export interface Produce {
   readonly settings: readonly string[]
 }
 
-export interface Produced extends Omit<Latency, 'maxMs'> {
-  readonly recordsPerSecond: number
-}
-
 /** Kafka's tool scripts give their JVM no more than this. */
 const heap = ['-Xmx512M']
 const classPath = ['-cp', path.join(kafkaLibraries, '*')]
-/** A JVM is slow at first: a client that has run for less says nothing of how fast a server is. */
-export const COLD_SECONDS = 3
 /** It may start so late, or say nothing for so long. */
 const SILENT_SECONDS_MAX = 60
 const perf = 'org.apache.kafka.tools.ProducerPerformance'
@@ -43,42 +36,31 @@ function producing(what: Produce, records: number): string[] {
   ]
 }
 
-/** Sends for so long, so that the server becomes warm, and tells how many records went in its best second. */
-export async function producedRate(what: Produce, seconds: number): Promise<number> {
+/** Sends for so long, and is then killed. */
+export async function produceFor(what: Produce, seconds: number): Promise<void> {
   const child = spawn('java', producing(what, 2_000_000_000), {
     stdio: ['ignore', 'pipe', 'inherit'],
-    timeout: (COLD_SECONDS + seconds + SILENT_SECONDS_MAX) * 1000,
+    timeout: (seconds + SILENT_SECONDS_MAX) * 1000,
   })
-  const rates: number[] = []
+  let reports = 0
   for await (const line of createInterface({ input: child.stdout })) {
-    const rate = /([\d.]+) records\/sec/.exec(line)?.[1]
-    if (rate !== undefined) rates.push(Number(rate)) // one each second
-    if (rates.length >= COLD_SECONDS + seconds) break
+    if (line.includes('records/sec') && ++reports >= seconds) break // one each second
   }
   child.kill('SIGKILL')
   await ended(child)
-  if (rates.length === 0) throw new Error('ProducerPerformance sent nothing')
-  return Math.max(...rates)
+  if (reports === 0) throw new Error('ProducerPerformance sent nothing')
 }
 
-/** Sends so many records; the first of them, in which the client becomes warm, are left out of the figures. */
 export async function producerPerformance(
   what: Produce,
-  { records, warmupRecords }: { readonly records: number; readonly warmupRecords: number },
+  records: number,
   timeoutMs: number,
-): Promise<Produced> {
-  const args = [...producing(what, records), '--warmup-records', String(warmupRecords)]
-  const { stdout, stderr } = await runOk('java', args, { timeoutMs })
-  const found =
-    /steady state records sent, ([\d.]+) records.* (\d+) ms 50th, \d+ ms 95th, (\d+) ms 99th, (\d+) ms 99.9th/.exec(
-      stdout.toString(),
-    )
+): Promise<void> {
+  const { stdout, stderr } = await runOk('java', producing(what, records), { timeoutMs })
   // It goes on after records that failed, and only complains.
-  if (found === null || /exception/i.test(stderr)) {
+  if (!stdout.includes(`${records} records sent`) || /exception/i.test(stderr)) {
     throw new Error(`ProducerPerformance failed:\n${(stderr + stdout.toString()).slice(-1500)}`)
   }
-  const [recordsPerSecond = 0, p50Ms = 0, p99Ms = 0, p999Ms = 0] = found.slice(1).map(Number)
-  return { recordsPerSecond, p50Ms, p99Ms, p999Ms }
 }
 
 /** Reads so many records from the beginning; MB/s. Fails when there are fewer. */

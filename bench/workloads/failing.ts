@@ -1,8 +1,9 @@
 // W9: how long a client waits when the leader of its partition is killed, and when all nodes are.
 
 import { sleep } from '../../src/chaos/processes/process.ts'
+import { compiled } from '../clients/compiled.ts'
 import { type Drive, drive } from '../clients/driver.ts'
-import { producedRate } from '../clients/kafka-tools.ts'
+import { produceFor } from '../clients/kafka-tools.ts'
 import { dropPageCache, type Stage } from '../stage.ts'
 import { fill } from './fill.ts'
 import type { Workload } from './workload.ts'
@@ -10,6 +11,8 @@ import type { Workload } from './workload.ts'
 /** Time that Kafka gives a silent broker (broker.session.timeout.ms), and more, must fit behind the kill. */
 const SECONDS_AFTER = 20
 const RECORDS_PER_SECOND = 1000
+/** The client is already retrying when the nodes start, as a service on another machine would be. */
+const CLIENT_LOAD_MS = 500
 
 /** A client that looks for a new leader as eagerly as librdkafka can, so that it is not what is measured. */
 const eager: Pick<Drive, 'settings' | 'recordBytes' | 'partitions'> = {
@@ -19,6 +22,8 @@ const eager: Pick<Drive, 'settings' | 'recordBytes' | 'partitions'> = {
     'producer.acks=all',
     'producer.enable.idempotence=true',
     'producer.linger.ms=0',
+    // With sparse connections, it tries one broker every 500 ms while all are down.
+    'producer.enable.sparse.connections=false',
     'producer.reconnect.backoff.ms=20',
     'producer.reconnect.backoff.max.ms=50',
     'producer.retry.backoff.ms=20',
@@ -52,7 +57,7 @@ export const failing: readonly Workload[] = [
   },
   {
     name: 'w9-all',
-    what: 'SIGKILL of all nodes with a backlog: time from their restart to the first acknowledgement for a client started with them',
+    what: 'SIGKILL of all nodes with a backlog: time from their restart to the first acknowledgement of a waiting client',
     nodes: 3,
     headline: 'recoveryMs',
     run: async (stage) => {
@@ -74,7 +79,7 @@ export const failing: readonly Workload[] = [
       await stage.createTopic(topic, 1)
       const settings = ['acks=all', 'batch.size=16384', 'linger.ms=5']
       const what = { access: stage.access, topic, recordBytes: eager.recordBytes, settings }
-      await producedRate(what, warmupSeconds + seconds)
+      await produceFor(what, warmupSeconds + seconds)
       await killAll(stage)
       dropPageCache()
       return { recoveryMs: await startAll(stage, topic) }
@@ -86,12 +91,18 @@ async function killAll({ processes }: Stage): Promise<void> {
   await Promise.all(processes.ids.map((id) => processes.kill(id)))
 }
 
-/** Resolves with the milliseconds until a record was acknowledged. */
+/** Resolves with the milliseconds from the start of the nodes' processes to the first acknowledgement. */
 async function startAll({ processes, bootstrap }: Stage, topic: string): Promise<number> {
-  const starting = processes.ids.map((id) => processes.start(id))
+  await compiled('driver')
   const client = { ...eager, bootstrap, topic, rate: 100, warmupSeconds: 0, seconds: 1 }
-  const [{ firstMs }] = await Promise.all([drive(client), ...starting])
-  return firstMs
+  const restart = async (): Promise<number> => {
+    await sleep(CLIENT_LOAD_MS)
+    const startedAtMs = Number(process.hrtime.bigint()) / 1e6
+    await Promise.all(processes.ids.map((id) => processes.start(id)))
+    return startedAtMs
+  }
+  const [{ firstAtMs }, startedAtMs] = await Promise.all([drive(client), restart()])
+  return firstAtMs - startedAtMs
 }
 
 async function killLeader(stage: Stage): Promise<void> {

@@ -18,6 +18,6 @@ export async function fill(stage: Stage): Promise<Backlog> {
   const settings = ['acks=all', 'batch.size=1000000', 'linger.ms=5']
   const records = (stage.options.backlogMegabytes * 1e6) / RECORD_BYTES
   const what = { access: stage.access, topic, recordBytes: RECORD_BYTES, settings }
-  await producerPerformance(what, { records, warmupRecords: 1 }, FILL_MS_MAX)
+  await producerPerformance(what, records, FILL_MS_MAX)
   return { topic, records, recordBytes: RECORD_BYTES }
 }

@@ -1,12 +1,7 @@
-// One producer as fast as it goes: Kafka's ProducerPerformance, then its ConsumerPerformance, which must find everything that was
-// acknowledged.
+// One Java producer sends as fast as it can. Kafka's ConsumerPerformance must then find every record that was acknowledged.
 
-import {
-  COLD_SECONDS,
-  consumerPerformance,
-  producedRate,
-  producerPerformance,
-} from '../clients/kafka-tools.ts'
+import { startJavaClient } from '../clients/java-client.ts'
+import { consumerPerformance } from '../clients/kafka-tools.ts'
 import type { Figures } from '../figures.ts'
 import type { Stage } from '../stage.ts'
 import { type Nodes, nameOn, type Workload } from './workload.ts'
@@ -18,6 +13,14 @@ interface FlatOut extends Pick<Workload, 'name' | 'what' | 'quick' | 'headline'>
   readonly settings: readonly string[]
 }
 
+/** `measured` counts the acknowledgements during the measurement, and `acknowledged` all of them. */
+type Produced = Record<
+  'recordsPerSecond' | 'p50Ms' | 'p99Ms' | 'p999Ms' | 'measured' | 'acknowledged',
+  number
+>
+
+/** In its first seconds, the client's compiler takes half a core. */
+const WARMUP_FACTOR = 2.5
 const READ_MS_MAX = 600_000
 
 const kinds: readonly FlatOut[] = [
@@ -76,23 +79,30 @@ async function runFlatOut(stage: Stage, kind: FlatOut): Promise<Figures> {
   const { partitions, recordBytes } = kind
   const { seconds, warmupSeconds } = stage.options
   await stage.open()
-  await stage.createTopic('warm-up', partitions)
-  await stage.createTopic('bench', partitions)
-  const settings = ['acks=all', ...kind.settings]
-  const what = { access: stage.access, topic: 'bench', recordBytes, settings }
-  const rate = await producedRate({ ...what, topic: 'warm-up' }, warmupSeconds)
-  const warmupRecords = Math.ceil(rate * COLD_SECONDS)
-  const records = warmupRecords + Math.ceil(rate * seconds)
-  const timeoutMs = (seconds * 10 + 120) * 1000
-  const { result, costs } = await stage.measured(() =>
-    producerPerformance(what, { records, warmupRecords }, timeoutMs),
+  const { access } = stage
+  const topic = 'bench'
+  await stage.createTopic(topic, partitions)
+  const client = await startJavaClient('FlatOut', [
+    ...[topic, recordBytes, WARMUP_FACTOR * warmupSeconds, seconds],
+    ...[`bootstrap.servers=${access.bootstrap}`, 'acks=all', ...kind.settings],
+    ...(access.config === undefined ? [] : [`@${access.config}`]),
+  ])
+  await client.lineStarting('measuring')
+  const { costs } = await stage.measured(() => client.lineStarting('measured'))
+  const { measured, acknowledged, ...result } = JSON.parse(
+    await client.lineStarting('{'),
+  ) as Produced
+  await client.ended()
+  const readMegabytesPerSecond = await consumerPerformance(
+    { access, topic, recordBytes },
+    acknowledged,
+    READ_MS_MAX,
   )
-  const readMegabytesPerSecond = await consumerPerformance(what, records, READ_MS_MAX)
   return {
     ...result,
     megabytesPerSecond: (result.recordsPerSecond * recordBytes) / 1e6,
     readMegabytesPerSecond,
     ...costs,
-    ...stage.perRecord(costs, records),
+    ...stage.perRecord(costs, measured),
   }
 }

@@ -1,10 +1,7 @@
 // What most services do: keyed records at a steady rate. Keys spread the records over all partitions, so a batch holds one or a few,
 // and the cost is that of the append rather than of the byte.
 
-import { spawn } from 'node:child_process'
-import { createInterface } from 'node:readline'
-import { ended } from '../../src/chaos/processes/process.ts'
-import { compiledJava } from '../clients/compiled.ts'
+import { startJavaClient } from '../clients/java-client.ts'
 import type { Figures } from '../figures.ts'
 import type { Stage } from '../stage.ts'
 import type { Workload } from './workload.ts'
@@ -14,8 +11,7 @@ const RECORDS_PER_SECOND = [2000, 10_000]
 /** Compilers warm up by the number of calls, and these rates are low. */
 const WARMUP_FACTOR = 3
 /** The optimizing compiler would take more CPU time from the servers than it saves the client. */
-const CLIENT_JVM = ['-Xmx512M', '-XX:TieredStopAtLevel=1']
-const TIMEOUT_MS = 600_000
+const CLIENT_JVM = ['-XX:TieredStopAtLevel=1']
 
 export const keyed: readonly Workload[] = [100, 1000].map((partitions) => ({
   name: `keyed-${partitions}`,
@@ -28,30 +24,20 @@ export const keyed: readonly Workload[] = [100, 1000].map((partitions) => ({
 }))
 
 async function runKeyed(stage: Stage, partitions: number): Promise<Figures> {
-  const classPath = await compiledJava()
   await stage.open()
   await stage.createTopic(TOPIC, partitions)
   const { warmupSeconds, seconds } = stage.options
-  const numbers = [WARMUP_FACTOR * warmupSeconds, seconds, ...RECORDS_PER_SECOND].map(String)
-  const args = [...CLIENT_JVM, '-cp', classPath, 'Keyed', stage.bootstrap, TOPIC, ...numbers]
-  const client = spawn('java', args, { stdio: ['ignore', 'pipe', 'inherit'], timeout: TIMEOUT_MS })
-  const lines = createInterface({ input: client.stdout })[Symbol.asyncIterator]()
-  const lineStarting = async (start: string): Promise<string> => {
-    for (let line = await lines.next(); line.done !== true; line = await lines.next()) {
-      if (line.value.startsWith(start)) return line.value
-      console.error(line.value)
-    }
-    throw new Error('the client of the keyed workload exited early')
-  }
+  const numbers = [WARMUP_FACTOR * warmupSeconds, seconds, ...RECORDS_PER_SECOND]
+  const client = await startJavaClient('Keyed', [stage.bootstrap, TOPIC, ...numbers], CLIENT_JVM)
   const measureRate = async () => {
-    await lineStarting('measuring')
-    const { result, costs } = await stage.measured(() => lineStarting('{'))
+    await client.lineStarting('measuring')
+    const { result, costs } = await stage.measured(() => client.lineStarting('{'))
     const measured = JSON.parse(result) as Record<'p50Ms' | 'p99Ms' | 'records', number>
     return { ...measured, ...costs, cpuUs: (costs.serverCpuSeconds * 1e6) / measured.records }
   }
   const low = await measureRate()
   const high = await measureRate()
-  await ended(client)
+  await client.ended()
   return {
     serverCpuUsPerRecord: low.cpuUs,
     p50Ms: low.p50Ms,

@@ -187,7 +187,9 @@ export function findDirectory(root: string, name: string, depth: number): string
 /** ApiVersions v0, correlation id 7, client id null: the smallest request that every broker answers. */
 export const apiVersionsRequest = Buffer.from([0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 7, 0xff, 0xff])
 
-/** Asks ApiVersions every few milliseconds until it is answered. `watch` may throw to give up. */
+const POLL_MS = 20
+
+/** Sends ApiVersions until it is answered. `watch` may throw to give up. */
 export async function firstAnswer(
   port: number,
   timeoutMs: number,
@@ -198,7 +200,8 @@ export async function firstAnswer(
     watch()
     if (Date.now() > endMs)
       throw new Error(`nothing responded on port ${port} within ${timeoutMs} ms`)
-    await sleep(4)
+    // Each attempt takes CPU time from the server that is starting.
+    await sleep(POLL_MS)
   }
 }
 

@@ -1,0 +1,100 @@
+import java.io.FileReader;
+import java.util.Locale;
+import java.util.Properties;
+import java.util.SplittableRandom;
+import java.util.concurrent.TimeUnit;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.serialization.ByteArraySerializer;
+
+/**
+ * One producer sends records of random letters as fast as it can, as Kafka's ProducerPerformance does. That tool ends after a number of
+ * records. This one ends after a time, so fast and slow systems get the same warm-up and are measured for equally long.
+ *
+ * <p>Arguments: TOPIC RECORD_BYTES WARMUP_SECONDS SECONDS SETTING..., where a setting is NAME=VALUE or @FILE. It prints "measuring" after
+ * the warm-up, "measured" at the end, and a line of JSON when every record has been acknowledged.
+ */
+public final class FlatOut {
+    private final String topic;
+    private final int recordBytes;
+    private final KafkaProducer<byte[], byte[]> producer;
+    private final SplittableRandom random = new SplittableRandom(1);
+    /** Of the current phase. Both phases run the same code, so that nothing is compiled again for the measurement. */
+    private volatile Latencies latencies;
+    private volatile Exception failure;
+    private long sent;
+
+    private FlatOut(String topic, int recordBytes, Properties config) {
+        this.topic = topic;
+        this.recordBytes = recordBytes;
+        producer = new KafkaProducer<>(config, new ByteArraySerializer(), new ByteArraySerializer());
+    }
+
+    public static void main(String[] args) throws Exception {
+        var config = new Properties();
+        config.put("enable.metrics.push", "false");
+        for (int i = 4; i < args.length; i++) {
+            String[] setting = args[i].split("=", 2);
+            if (args[i].startsWith("@")) config.load(new FileReader(args[i].substring(1)));
+            else config.put(setting[0], setting[1]);
+        }
+        var run = new FlatOut(args[0], Integer.parseInt(args[1]), config);
+        run.measure(Double.parseDouble(args[2]), Double.parseDouble(args[3]));
+    }
+
+    private void measure(double warmupSeconds, double seconds) throws Exception {
+        var measured = new Latencies();
+        var ignored = new Latencies();
+        producer.partitionsFor(topic);
+        latencies = ignored;
+        sendFor(warmupSeconds);
+        System.out.println("measuring");
+        long started = System.nanoTime();
+        latencies = measured;
+        sendFor(seconds);
+        latencies = ignored;
+        double elapsedSeconds = (System.nanoTime() - started) / 1e9;
+        System.out.println("measured");
+        producer.close();
+        if (failure != null) throw failure;
+        System.out.printf(
+                Locale.ROOT,
+                "{\"recordsPerSecond\":%.1f,\"p50Ms\":%d,\"p99Ms\":%d,\"p999Ms\":%d,\"measured\":%d,\"acknowledged\":%d}%n",
+                measured.total / elapsedSeconds,
+                measured.percentileMs(0.5), measured.percentileMs(0.99), measured.percentileMs(0.999), measured.total, sent);
+    }
+
+    private void sendFor(double seconds) {
+        long end = System.nanoTime() + (long) (seconds * 1e9);
+        while (failure == null && System.nanoTime() < end) send();
+    }
+
+    private void send() {
+        byte[] value = new byte[recordBytes];
+        for (int i = 0; i < value.length; i++) value[i] = (byte) ('A' + random.nextInt(26));
+        long started = System.nanoTime();
+        sent++;
+        producer.send(new ProducerRecord<>(topic, value), (metadata, error) -> {
+            if (error != null) failure = error;
+            else latencies.add(System.nanoTime() - started);
+        });
+    }
+
+    /** Counts per millisecond, up to the producer's default `delivery.timeout.ms`. Only the producer's network thread adds to them. */
+    private static final class Latencies {
+        private final long[] counts = new long[120_001];
+        private long total;
+
+        void add(long nanos) {
+            counts[(int) Math.min(TimeUnit.NANOSECONDS.toMillis(nanos), counts.length - 1)]++;
+            total++;
+        }
+
+        int percentileMs(double fraction) {
+            if (total == 0) throw new IllegalStateException("no record was acknowledged during the measurement");
+            int ms = 0;
+            for (long seen = counts[0]; seen < fraction * total; seen += counts[ms]) ms++;
+            return ms;
+        }
+    }
+}
