@@ -26,9 +26,9 @@ test('readers that need the same index at once do not push out all others for ev
   const large = await segment(0, 6000)
   const small = [await segment(10_000, 10), await segment(20_000, 10)]
   // As after a power cut: there are no index files, and many read the same segment.
-  await world.do(Promise.all(Array.from({ length: 100 }, () => indexes.ensure(large))))
-  for (const one of small) await world.do(indexes.ensure(one))
+  await world.do(Promise.all(Array.from({ length: 100 }, () => indexes.ensure(large, 'times'))))
+  for (const one of small) await world.do(indexes.ensure(one, 'times'))
   const calls = world.disk.calls.length
-  for (const one of small) await world.do(indexes.ensure(one))
+  for (const one of small) await world.do(indexes.ensure(one, 'times'))
   assert.deepEqual(world.disk.calls.slice(calls), [], 'both are in memory')
 })

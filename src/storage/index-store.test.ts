@@ -41,7 +41,7 @@ async function segmentOf(covered: number, intervalBytes = 1) {
 test('an index that lacks batches is brought up to the end of its segment; one that lacks none is left alone', async () => {
   for (const covered of [1, 3, BATCHES]) {
     const { world, indexes, whole, callsSince } = await segmentOf(covered)
-    const index = await world.do(indexes.ensure(whole))
+    const index = await world.do(indexes.ensure(whole, 'times'))
     assert.equal(index.coveredTo, whole.bytes)
     assert.equal(index.entries, BATCHES - 1)
     assert.equal(callsSince().length === 0, covered === BATCHES)
@@ -80,14 +80,14 @@ test('what a cut takes away while it is written is not left in the files', async
     lastOffset: asOffset(batch.lastOffset + 10 * (i + 1)),
     maxTimestampMs: 5000 + i,
   }))
-  await world.do(indexes.ensure({ ...whole, bytes: 2 * size }))
+  await world.do(indexes.ensure({ ...whole, bytes: 2 * size }, 'times'))
   indexes.onWritten(whole, 2 * size, others)
   world.disk.release()
   await world.do(sealing)
   await world.do(cutting)
   const bytes = 5 * size
   assert.equal(await world.do(indexes.seal({ ...whole, bytes }, { scan: false })), true)
-  const index = await world.do(indexes.ensure({ ...whole, bytes }))
+  const index = await world.do(indexes.ensure({ ...whole, bytes }, 'times'))
   assert.equal(await world.bytesOf(paths[0]!), index.entries * 8)
   assert.equal(await world.bytesOf(paths[1]!), index.timeEntries * 12)
   const file = await world.do(world.env.disk.open(paths[0]!, 'read'))

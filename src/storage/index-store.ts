@@ -89,9 +89,9 @@ export class IndexStore {
    */
   async seal(segment: IndexedSegment, options: { readonly scan: boolean }): Promise<boolean> {
     const { directory, base } = segment
-    if (options.scan) await this.ensure(segment)
+    if (options.scan) await this.ensure(segment, 'times')
     const loaded = this.#loaded.get(segmentFile(directory, base, 'log'))
-    if (loaded === undefined || loaded.index.coveredTo !== segment.bytes) return false
+    if (loaded?.index.hasTimes !== true || loaded.index.coveredTo !== segment.bytes) return false
     loaded.index.seal()
     await this.#persist(loaded)
     const { index } = loaded
@@ -115,12 +115,13 @@ export class IndexStore {
   }
 
   /** The index, covering at least what the segment held at the call. */
-  async ensure(segment: IndexedSegment): Promise<SegmentIndex> {
+  async ensure(segment: IndexedSegment, needed: 'offsets' | 'times'): Promise<SegmentIndex> {
     const path = segmentFile(segment.directory, segment.base, 'log')
     let loaded = this.#loaded.get(path)
     if (loaded === undefined) loaded = await this.#load(path, segment)
     else this.#touch(path, loaded)
     const { index } = loaded
+    if (needed === 'times' && !index.hasTimes) this.#cut(path, loaded, 0)
     if (index.coveredTo >= segment.bytes) return index
     const from = index.coveredTo
     try {
@@ -132,14 +133,14 @@ export class IndexStore {
     }
     // The place that the file named to go on from was none: only the segment itself decides whether it is damaged.
     await this.distrust(segment.directory, segment.base)
-    return this.ensure(segment)
+    return this.ensure(segment, needed)
   }
 
   async #catchUp(path: string, segment: IndexedSegment, index: SegmentIndex): Promise<void> {
     await this.#files.use(path, (file) =>
       scanBatches(
         file,
-        { from: { position: index.coveredTo }, end: segment.bytes, base: segment.base },
+        { from: index.scanStart, end: segment.bytes, base: segment.base },
         (batch, position) => {
           if (index.coveredTo === position) index.add(batch, position)
           return true
@@ -156,11 +157,15 @@ export class IndexStore {
       await this.#unlinkFiles(directory, base)
       return
     }
+    this.#cut(path, loaded, bytes)
+    await this.#persist(loaded)
+  }
+
+  #cut(path: string, loaded: Loaded, bytes: number): void {
     loaded.index.cut(bytes)
     this.#count(path, loaded)
     loaded.trimmed = false
     loaded.cuts++
-    await this.#persist(loaded)
   }
 
   /** The segment goes: its index files too. */

@@ -38,7 +38,7 @@ export interface SegmentState {
   revision: number
   /** When the file was last written, as a start found it, if its timestamps are missing or in the future. Not journaled. */
   writtenMs?: number | undefined
-  /** Its index files are whole and synced. Otherwise what a start finds of them is not believed. */
+  /** Its index files are whole and synced. Otherwise a start deletes the time index. */
   indexed: boolean
   /** Closed by `segment.ms`: it gets no more records, even while it is the last one. Not journaled. */
   rolled?: boolean

@@ -70,7 +70,8 @@ async function matchLog(env: StoreEnv, path: string, log: LogState): Promise<Seg
       continue
     }
     if (parsed.kind !== 'log') {
-      if (!segment.indexed) await unlinkIfThere(disk, `${path}/${name}`)
+      // Offset entries are checked when they are used. A wrong time entry would go unnoticed.
+      if (parsed.kind !== 'index' && !segment.indexed) await unlinkIfThere(disk, `${path}/${name}`)
       continue
     }
     seen.add(parsed.base)

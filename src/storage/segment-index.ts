@@ -28,6 +28,9 @@ export class SegmentIndex {
   #bytesSinceEntry = 0
   #maxTimestampMs = -1
   #maxTimestampRelative = 0
+  #hasTimes = true
+  /** The entry that was dropped so that a scan resumes at its batch. */
+  #dropped: ScanStart | undefined
   /** The file position up to which batches were taken in. */
   coveredTo = 0
   /** How many entries of each are in the files as they stand here. */
@@ -47,6 +50,16 @@ export class SegmentIndex {
     return this.#times.length
   }
 
+  /** False if only the offset index was loaded. Time entries then need a scan of the whole segment, after `cut(0)`. */
+  get hasTimes(): boolean {
+    return this.#hasTimes
+  }
+
+  /** Where the scan for the batches above `coveredTo` begins. */
+  get scanStart(): ScanStart {
+    return this.#dropped ?? { position: this.coveredTo }
+  }
+
   /** Takes in the batch at `position`, which must be `coveredTo`. */
   add(batch: BatchSummary, position: number): void {
     const relative = batch.lastOffset - this.base
@@ -62,6 +75,7 @@ export class SegmentIndex {
     }
     this.#bytesSinceEntry += batch.bytes
     this.coveredTo = position + batch.bytes
+    this.#dropped = undefined
   }
 
   /** The segment takes no more batches: its greatest timestamp gets an entry of its own. */
@@ -86,7 +100,9 @@ export class SegmentIndex {
     this.#bytesSinceEntry = 0
     this.#maxTimestampMs = this.#times.at(-1) ?? -1
     this.#maxTimestampRelative = this.#timeRelative.at(-1) ?? 0
+    this.#dropped = undefined
     if (keep > 0) this.#dropLastEntry()
+    else this.#hasTimes = true
   }
 
   /** Where to scan from for the batch that holds `offset`. */
@@ -127,7 +143,8 @@ export class SegmentIndex {
   /**
    * Takes over what index files say, as far as it is plausible for a segment of `segmentBytes`; entries above the first
    * implausible one are dropped. So are those above the last timestamp (of two files that were never synced either may
-   * have lost its end) and the last entry of each: a scan from there tells what followed.
+   * have lost its end) and the last entry of each: a scan from there tells what followed. Without any timestamp, the offset
+   * entries are kept, so that the first read after a crash does not scan the whole segment.
    */
   load(offsets: Uint8Array, times: Uint8Array, segmentBytes: number): void {
     let relative = -1
@@ -153,7 +170,8 @@ export class SegmentIndex {
       this.#times.push(time)
       this.#timeRelative.push(timeRelative)
     }
-    const kept = lastAtMost(this.#relative, timeRelative) + 1
+    this.#hasTimes = this.timeEntries > 0 || this.entries === 0
+    const kept = this.#hasTimes ? lastAtMost(this.#relative, timeRelative) + 1 : this.entries
     this.#relative.length = kept
     this.#positions.length = kept
     if (kept > 0) this.#dropLastEntry()
@@ -163,6 +181,7 @@ export class SegmentIndex {
 
   /** The last entry goes, and the scan resumes at its batch: how many bytes came before it since the entry is then known. */
   #dropLastEntry(): void {
+    this.#dropped = this.#startAt(this.entries - 1)
     const relative = this.#relative.pop()!
     this.coveredTo = this.#positions.pop()!
     while (this.timeEntries > 0 && this.#timeRelative.at(-1)! >= relative) {
@@ -177,7 +196,7 @@ export class SegmentIndex {
   }
 
   #addTime(): void {
-    if (this.#maxTimestampMs <= (this.#times.at(-1) ?? -1)) return
+    if (!this.#hasTimes || this.#maxTimestampMs <= (this.#times.at(-1) ?? -1)) return
     this.#times.push(this.#maxTimestampMs)
     this.#timeRelative.push(this.#maxTimestampRelative)
   }

@@ -40,7 +40,7 @@ export class SegmentReader {
         readBatches(file, part.segment, part.request, { start: part.start, buffers }),
       )
     }
-    const index = hint === undefined ? await this.#indexes.ensure(segment) : undefined
+    const index = hint === undefined ? await this.#indexes.ensure(segment, 'offsets') : undefined
     const from: ScanStart =
       hint !== undefined
         ? { position: hint.position, baseOffset: hint.offset }
@@ -157,7 +157,7 @@ export class SegmentReader {
       if (from < damage.to) return search(START, damage.position)
       return search({ position: damage.endPosition, baseOffset: damage.to })
     }
-    const start = (await this.#indexes.ensure(segment)).lookupTimestamp(timestampMs)
+    const start = (await this.#indexes.ensure(segment, 'times')).lookupTimestamp(timestampMs)
     try {
       return await search(start)
     } catch (error) {

@@ -1,0 +1,91 @@
+// The index files of an active segment after a crash: offset entries are used and checked, and time entries are rebuilt.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asOffset } from '../base/brand.ts'
+import { int32At, putInt32 } from '../records/batch-header.ts'
+import type { StoredLog } from './store.ts'
+import { SMALL_LOG } from './testing/batches.ts'
+import { append, create, found, World } from './testing/world.ts'
+
+const BATCHES = 560
+const PAYLOAD_BYTES = 4000
+const INDEX = '/data/logs/a.1/00000000000000000000.index'
+/** The greatest timestamp is near the start, where a scan of the segment's end would miss it. */
+const timestampOf = (offset: number): number => (offset === 7 ? 9000 : 1000 + offset)
+
+async function appendMany(world: World, log: StoredLog): Promise<Uint8Array[]> {
+  const batches = []
+  for (let i = 0; i < BATCHES; i++) {
+    batches.push(append(log, PAYLOAD_BYTES, timestampOf(log.end.offset)))
+    if (i % 20 === 19) await world.do(log.settled())
+  }
+  await world.pass(200)
+  return batches
+}
+
+async function crashed() {
+  const world = new World()
+  const log = create(await world.open(), 'a', { ...SMALL_LOG, segmentBytes: 1 << 30 })
+  const batches = await appendMany(world, log)
+  world.host.kill()
+  return { world, batches }
+}
+
+async function batchAt(world: World, log: StoredLog, offset: number): Promise<Uint8Array> {
+  const request = { from: asOffset(offset), below: asOffset(offset + 1), maxBytes: 1 }
+  const { chunks } = await world.do(Promise.resolve(log.read(request)))
+  return new Uint8Array(Buffer.concat(chunks))
+}
+
+const segmentReads = ({ disk }: World): number =>
+  disk.calls.filter(({ operation, path }) => operation === 'read' && path.endsWith('.log')).length
+
+test('the first read after a crash scans only the end of the segment, also after a second crash', async () => {
+  const { world, batches } = await crashed()
+  for (let crash = 1; crash <= 2; crash++) {
+    const log = found(await world.open())
+    const offset = batches.length - 100
+    assert.deepEqual(await batchAt(world, log, offset), batches[offset])
+    // Each run of batches would take 35 reads.
+    assert.ok(segmentReads(world) < 12, `${segmentReads(world)} reads`)
+    batches.push(...(await appendMany(world, log)))
+    world.host.kill()
+  }
+})
+
+test('a search by timestamp after a crash covers the whole segment, also after a later clean stop', async () => {
+  for (const isRestarted of [false, true]) {
+    const { world } = await crashed()
+    let store = await world.open()
+    await batchAt(world, found(store), 500)
+    if (isRestarted) {
+      await world.do(store.close())
+      store = await world.open()
+    }
+    const seek = () => world.do(found(store).seekTimestamp(5000, asOffset(BATCHES)))
+    assert.equal(await seek(), 7)
+    assert.equal(await seek(), 7)
+  }
+})
+
+test('wrong offset entries never give a wrong batch', async () => {
+  const batchBytes = PAYLOAD_BYTES + 61
+  for (const [shift, entries] of [
+    [1, 1000],
+    [batchBytes, 1000],
+    [-1, 300],
+  ] as const) {
+    const { world, batches } = await crashed()
+    const file = await world.do(world.env.disk.open(INDEX, 'write'))
+    const bytes = new Uint8Array(Math.min(8 * entries, await world.do(file.size())))
+    await world.do(file.read(bytes, 0))
+    for (let at = 4; at < bytes.length; at += 8) putInt32(bytes, at, int32At(bytes, at) + shift)
+    await world.do(file.write([bytes], 0))
+    const log = found(await world.open())
+    for (const offset of [550, 200, 3]) {
+      assert.deepEqual(await batchAt(world, log, offset), batches[offset])
+    }
+    assert.equal(log.damage, undefined)
+  }
+})
