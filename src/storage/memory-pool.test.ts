@@ -50,8 +50,8 @@ test('room is made with as many sizes as it takes', () => {
   const pool = new MemoryPool(4096)
   const [one, two, three] = [pool.take(1024), pool.take(2048), pool.take(4096)]
   for (const memory of [one, two, three]) pool.giveBack(memory)
-  const kept = [one, two, three].map((memory) => pool.take(memory.length) === memory)
-  assert.deepEqual(kept, [false, false, true])
+  const kept = [three, two, one].map((memory) => pool.take(memory.length) === memory)
+  assert.deepEqual(kept, [true, false, false])
 })
 
 test('the shortest free buffer is taken that is long enough, but none that is far too long', () => {
@@ -61,5 +61,6 @@ test('the shortest free buffer is taken that is long enough, but none that is fa
   assert.ok(pool.take(1.5 * MIB) === middle)
   assert.equal(pool.take(1.5 * MIB).length, 1.5 * MIB)
   assert.ok(pool.take(2 * MIB) === long)
-  assert.equal(pool.take(1536).length, 1536, 'small ones are taken by their size alone')
+  assert.equal(pool.take(896).length, 896, 'a small one is at most twice as long')
+  assert.ok(pool.take(1024) === small)
 })

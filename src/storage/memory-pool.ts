@@ -10,9 +10,9 @@ export interface Lent {
 
 const KEPT_BYTES_USUALLY = 16 * 1024 * 1024
 const BUFFER_BYTES_MIN = 256
-/** Thousands of logs may each hold a smaller buffer, so those are never longer than they must be. */
 const LARGE_BYTES_MIN = 64 * 1024
-const OVERSIZE_MAX = 4
+/** Thousands of logs may each hold a small buffer, so those may waste less. */
+const OVERSIZE_MAX = { small: 2, large: 4 }
 
 export class MemoryPool {
   /** The size that was given back longest ago comes first. Of each size the newest comes last: the processor's caches know it best. */
@@ -35,12 +35,12 @@ export class MemoryPool {
   }
 
   /**
-   * A new buffer may be a quarter longer than was asked for. A used one holds whatever was there before, and a large one may be
+   * A new buffer may be a quarter longer than was asked for. A used one holds whatever was there before, and may be
    * several times as long: where sizes vary, the pool would else drop buffers of one size while it makes new ones of another.
    */
   take(length: number): Uint8Array {
     const least = sizeFor(length)
-    const most = least < LARGE_BYTES_MIN ? least : OVERSIZE_MAX * least
+    const most = least * (least < LARGE_BYTES_MIN ? OVERSIZE_MAX.small : OVERSIZE_MAX.large)
     for (let size = least; size <= most; size = sizeFor(size + 1)) {
       const found = this.#free.get(size)?.pop()
       if (found === undefined) continue

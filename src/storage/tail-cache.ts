@@ -16,8 +16,8 @@ const CHUNK_OVERHEAD_BYTES = 384
 export const APPEND_OVERHEAD_BYTES = 200
 /** A chunk is made for several appends only up to this size. A larger one holds one large append. */
 export const SHARED_BYTES_MAX = 64 * 1024
-/** Small chunks become free a few megabytes at a time. The large appends in flight vary by tens of megabytes. */
-const POOLED_BYTES_MAX = { small: 8 * 1024 * 1024, large: 64 * 1024 * 1024 }
+/** Held small chunks vary by a quarter of the tails' limit, and the large appends in flight by tens of megabytes. */
+const POOLED_BYTES_MAX = { small: 16 * 1024 * 1024, large: 64 * 1024 * 1024 }
 const NO_BYTES = new Uint8Array(0)
 
 /** Whole batches of one log that follow one another, in one buffer. */
