@@ -120,14 +120,21 @@ export class LogReads {
     }
   }
 
+  /** The sum over `segments`, which would visit every batch of the tail for its timestamp. */
+  bytes(log: Log): number {
+    const inFiles = segmentsInFiles(log)
+    const last = inFiles.at(-1)
+    const filesEnd = last === undefined ? log.localStart : Math.min(last.endOffset, log.cleanBelow)
+    const unwritten = log.tail.bytesFrom(asOffset(filesEnd))
+    return inFiles.reduce((sum, { bytes }) => sum + bytes, unwritten)
+  }
+
   segments(log: Log): readonly SegmentInfo[] {
-    const { state } = log
     const end = log.end.offset
     const clean = log.cleanBelow
     const list: { -readonly [K in keyof SegmentInfo]: SegmentInfo[K] }[] = []
     let isRolled = false
-    for (const segment of state.segments) {
-      if (segment.endOffset <= log.localStart || segment.baseOffset >= clean) continue
+    for (const segment of segmentsInFiles(log)) {
       const endOffset = segment.endOffset < clean ? segment.endOffset : clean
       const { baseOffset, bytes, maxTimestampMs, firstTimestampMs, writtenMs } = segment
       const written = writtenMs === undefined ? {} : { writtenMs }
@@ -348,4 +355,10 @@ function segmentAt(segments: readonly SegmentState[], offset: Offset): SegmentSt
     else high = middle
   }
   return segments[low]
+}
+
+function segmentsInFiles({ state, localStart, cleanBelow }: Log): SegmentState[] {
+  return state.segments.filter(
+    ({ baseOffset, endOffset }) => endOffset > localStart && baseOffset < cleanBelow,
+  )
 }

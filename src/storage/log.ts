@@ -163,7 +163,7 @@ export class Log implements StoredLog {
   }
 
   get bytes(): number {
-    return this.segments().reduce((sum, segment) => sum + segment.bytes, 0)
+    return this.#reads.bytes(this)
   }
 
   configure(config: LogConfig): void {

@@ -142,6 +142,8 @@ export function checkSegments(image: Image, log: StoredLog): void {
     `log ${log.id}: bytes from ${log.localStart}, not ${image.localStart}`,
   )
   const segments = log.segments()
+  const bytes = segments.reduce((sum, segment) => sum + segment.bytes, 0)
+  expect(log.bytes === bytes, `log ${log.id}: ${log.bytes} bytes, but ${bytes} in its segments`)
   let end = segments[0]?.baseOffset ?? asOffset(image.end)
   expect(
     end <= image.localStart || image.batches.length === 0,

@@ -143,8 +143,10 @@ class Happenings {
       : replicas.filter((id) => !inSync.includes(id))
   }
 
-  #isLed({ topicId, index }: Partition): boolean {
+  #isLed({ topicId, index, role }: Partition): boolean {
     const { broker, controller } = this.#options
+    const leader = role.kind === 'follower' ? role.leader : undefined
+    if (leader !== undefined && broker.cluster.isUp(leader)) return true
     const topic = controller.image.topicsById.get(topicId)
     return topic === undefined || broker.cluster.leadership(topic, index).leaderId >= 0
   }
