@@ -7,8 +7,8 @@ import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
 import { withLinesOnly } from './line-maps.mjs'
 
-/** Packages of which little is used: that goes into our own files, and the rest is never loaded. */
-const TAKEN_IN = ['zod']
+/** These packages are bundled: little of `zod` is used, and every start would load `commander` file by file. */
+const TAKEN_IN = ['commander', 'zod']
 
 /** Where the programs lie that `chronik chaos` writes and reads with. */
 const CLIENTS = 'src/chaos/clients'
@@ -45,7 +45,7 @@ export function bundle(outDir) {
       logLevel: 'warning',
     })
     for (const folder of ['cli', 'server', 'load', 'parts']) {
-      loadInOlderNodes(join(outDir, folder))
+      requireBuiltins(join(outDir, folder))
       shrinkSourceMaps(join(outDir, folder))
     }
     removeUnusedTypes(outDir)
@@ -87,18 +87,21 @@ function removeUnusedTypes(outDir) {
 }
 
 /**
- * An older Node must get as far as saying that it is too old. It would fail before the first line runs where a module imports a
- * name that its own modules lack; so the names are taken from the whole module, on the same lines, for the source maps' sake.
+ * Replaces the imports of Node's own modules with `require`, on the same lines so that the source maps stay valid. An import evaluates
+ * every lazy export, which loads dozens of unused modules at each start. On an older Node it also fails on a missing name, before the
+ * program can report the version.
  */
-function loadInOlderNodes(folder) {
+function requireBuiltins(folder) {
   for (const name of readdirSync(folder).filter((file) => file.endsWith('.js'))) {
     const file = join(folder, name)
-    let count = 0
+    let prelude =
+      'import nodeModule from "node:module"; const requireBuiltin = nodeModule.createRequire(import.meta.url); '
     const code = readFileSync(file, 'utf8').replace(
-      /^import \{([^}]*)\} from ("node:[^"]+");$/gm,
-      (_, names, module) => {
-        const whole = `nodeModule${count++}`
-        return `import ${whole} from ${module}; const {${names.replaceAll(' as ', ': ')}} = ${whole};`
+      /^import (?:\* as )?(\w+|\{[^}]*\}) from ("node:[^"]+");$/gm,
+      (_, binding, module) => {
+        const line = `${prelude}const ${binding.replaceAll(' as ', ': ')} = requireBuiltin(${module});`
+        prelude = ''
+        return line
       },
     )
     writeFileSync(file, code)

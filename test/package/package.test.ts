@@ -209,7 +209,7 @@ describe('the package', () => {
       (file) => /node_modules\/(?!chronik\/)(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? [],
     )
     const used = new Set(packages.map((name) => name.replace(/^node_modules\//, '')))
-    used.forEach((name) => assert.match(name, /^(commander|@node-rs\/crc32(-.*)?)$/))
+    used.forEach((name) => assert.match(name, /^@node-rs\/crc32(-.*)?$/))
   })
 
   test('a stack trace names our functions, and our sources where maps are on', () => {
