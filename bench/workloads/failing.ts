@@ -1,5 +1,6 @@
 // W9: how long a client waits when the leader of its partition is killed, and when all nodes are.
 
+import assert from 'node:assert/strict'
 import { sleep } from '../../src/chaos/processes/process.ts'
 import { compiled } from '../clients/compiled.ts'
 import { type Drive, drive } from '../clients/driver.ts'
@@ -102,6 +103,7 @@ async function startAll({ processes, bootstrap }: Stage, topic: string): Promise
     return startedAtMs
   }
   const [{ firstAtMs }, startedAtMs] = await Promise.all([drive(client), restart()])
+  assert(firstAtMs > startedAtMs, "the client's monotonic clock is not this process's")
   return firstAtMs - startedAtMs
 }
 

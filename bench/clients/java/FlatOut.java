@@ -44,24 +44,24 @@ public final class FlatOut {
 
     private void measure(double warmupSeconds, double seconds) throws Exception {
         var measured = new Latencies();
-        var ignored = new Latencies();
         producer.partitionsFor(topic);
-        latencies = ignored;
+        latencies = new Latencies();
         sendFor(warmupSeconds);
         System.out.println("measuring");
         long started = System.nanoTime();
         latencies = measured;
         sendFor(seconds);
-        latencies = ignored;
+        long records = measured.total;
         double elapsedSeconds = (System.nanoTime() - started) / 1e9;
         System.out.println("measured");
+        // Records that are still in flight count towards the latency, or a stall at the end would be hidden.
         producer.close();
         if (failure != null) throw failure;
         System.out.printf(
                 Locale.ROOT,
                 "{\"recordsPerSecond\":%.1f,\"p50Ms\":%d,\"p99Ms\":%d,\"p999Ms\":%d,\"measured\":%d,\"acknowledged\":%d}%n",
-                measured.total / elapsedSeconds,
-                measured.percentileMs(0.5), measured.percentileMs(0.99), measured.percentileMs(0.999), measured.total, sent);
+                records / elapsedSeconds,
+                measured.percentileMs(0.5), measured.percentileMs(0.99), measured.percentileMs(0.999), records, sent);
     }
 
     private void sendFor(double seconds) {
@@ -83,7 +83,7 @@ public final class FlatOut {
     /** Counts per millisecond, up to the producer's default `delivery.timeout.ms`. Only the producer's network thread adds to them. */
     private static final class Latencies {
         private final long[] counts = new long[120_001];
-        private long total;
+        private volatile long total;
 
         void add(long nanos) {
             counts[(int) Math.min(TimeUnit.NANOSECONDS.toMillis(nanos), counts.length - 1)]++;
