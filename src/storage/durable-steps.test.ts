@@ -69,6 +69,7 @@ const SCENARIOS: readonly Scenario[] = [
       'syncDirectory /data',
       'syncDirectory /data/journal',
       'sync /data/journal/000001.journal',
+      'syncDirectory /data/logs/a.1',
       `truncate /data/logs/a.1/${LOG_FILE}.log`,
       ...CHECKPOINT,
     ],

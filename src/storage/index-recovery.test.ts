@@ -6,10 +6,11 @@ import { asOffset } from '../base/brand.ts'
 import { int32At, putInt32 } from '../records/batch-header.ts'
 import type { StoredLog } from './store.ts'
 import { SMALL_LOG } from './testing/batches.ts'
-import { append, create, found, World } from './testing/world.ts'
+import { append, create, found, position, World } from './testing/world.ts'
 
 const BATCHES = 560
 const PAYLOAD_BYTES = 4000
+const BATCH_BYTES = PAYLOAD_BYTES + 61
 const INDEX = '/data/logs/a.1/00000000000000000000.index'
 /** The greatest timestamp is near the start, where a scan of the segment's end would miss it. */
 const timestampOf = (offset: number): number => (offset === 7 ? 9000 : 1000 + offset)
@@ -70,10 +71,9 @@ test('a search by timestamp after a crash covers the whole segment, also after a
 })
 
 test('wrong offset entries never give a wrong batch', async () => {
-  const batchBytes = PAYLOAD_BYTES + 61
   for (const [shift, entries] of [
     [1, 1000],
-    [batchBytes, 1000],
+    [BATCH_BYTES, 1000],
     [-1, 300],
   ] as const) {
     const { world, batches } = await crashed()
@@ -87,5 +87,54 @@ test('wrong offset entries never give a wrong batch', async () => {
       assert.deepEqual(await batchAt(world, log, offset), batches[offset])
     }
     assert.equal(log.damage, undefined)
+  }
+})
+
+test('reads keep their index while one scan rebuilds the time index', async () => {
+  const { world } = await crashed()
+  const log = found(await world.open())
+  await batchAt(world, log, 500)
+  const below = asOffset(BATCHES)
+  const requests = [400, 410, 420, 430].flatMap((offset) => [
+    log.seekTimestamp(5000, below),
+    Promise.resolve(log.read({ from: asOffset(offset), below, maxBytes: 1 })),
+  ])
+  await world.do(Promise.all(requests))
+  assert.ok(segmentReads(world) < 2 * 35, `${segmentReads(world)} reads`)
+})
+
+test('a clean stop saves an index that has no time entries', async () => {
+  const { world } = await crashed()
+  const store = await world.open()
+  await batchAt(world, found(store), 500)
+  await world.do(store.close())
+  assert.equal(await world.bytesOf(INDEX), 8 * (BATCHES - 1))
+})
+
+test('no offset entry outlives its bytes, wherever a truncation loses power', async () => {
+  for (const isLoaded of [false, true]) {
+    for (let step = 0, hasFailed = true; hasFailed; step++) {
+      const world = new World(step)
+      const store = await world.open()
+      const written = create(store)
+      for (let i = 0; i < 10; i++) append(written, 1000)
+      await world.do(written.settled())
+      await world.do(store.close())
+      const log = found(await world.open())
+      if (isLoaded) await batchAt(world, log, 8)
+      log.truncate(position(1, 4))
+      let steps = 0
+      world.host.onDiskStep = () => {
+        if (steps++ === step) world.host.powerCut('mix')
+      }
+      await world.pass(1000)
+      world.host.onDiskStep = undefined
+      hasFailed = !world.host.alive
+      world.host.kill()
+      const { end } = found(await world.open())
+      world.host.powerCut('lose')
+      const entries = ((await world.bytesOf(INDEX)) ?? 0) / 8
+      assert.ok(entries < end.offset, `step ${step}: ${entries} entries for ${end.offset} batches`)
+    }
   }
 })

@@ -1,5 +1,5 @@
-// The segment indexes that are in memory, and their files. Indexes are caches: they are written when convenient, never
-// synced, rebuilt by a scan where they are missing or short, and a failure to write one harms nobody.
+// The segment indexes that are in memory, and their files. Indexes are caches: they are written when convenient, synced
+// only when sealed or cut, rebuilt by a scan where they are missing or short, and a failure to write one harms nobody.
 
 import type { Offset } from '../base/brand.ts'
 import type { Logger } from '../env/env.ts'
@@ -7,7 +7,8 @@ import { DiskError, type Disk } from '../env/disk.ts'
 import type { BatchSummary } from '../records/batch-header.ts'
 import { scanBatches } from './batch-scan.ts'
 import type { FileCache } from './file-cache.ts'
-import { isDiskError, readFileIfThere, unlinkIfThere } from './files.ts'
+import { isDiskError, unlinkIfThere } from './files.ts'
+import { readIndexFile, trimOffsetIndex } from './index-files.ts'
 import { segmentFile } from './segment-files.ts'
 import { OFFSET_ENTRY_BYTES, SegmentIndex, TIME_ENTRY_BYTES } from './segment-index.ts'
 import { StoreError } from './store.ts'
@@ -16,18 +17,22 @@ import { StoreError } from './store.ts'
 const ENTRIES_MAX = 512 * 1024
 /** So many entries of an active segment wait in memory before they are written. */
 const PENDING_ENTRIES = 512
+/** Or entries for so many bytes, which the first read after a crash has to scan. */
+const PENDING_BYTES = 32 * 1024 * 1024
 
 interface Loaded {
-  readonly index: SegmentIndex
+  index: SegmentIndex
+  /** Set while an index without time entries is being replaced. */
+  rebuilding?: Promise<void> | undefined
   readonly directory: string
   /** How many entries of it are in the sum of all. */
   counted: number
   /** What the files hold above the written entries was removed. */
   trimmed: boolean
-  /** How often the segment was cut. */
+  /** How often the index was cut or replaced. */
   cuts: number
   /** The last operation on the files; the next waits for it. */
-  files: Promise<void>
+  files: Promise<unknown>
 }
 
 export interface IndexedSegment {
@@ -78,7 +83,8 @@ export class IndexStore {
       at += batch.bytes
     }
     this.#count(path, loaded)
-    if (loaded.index.entries - loaded.index.writtenOffsets >= PENDING_ENTRIES) {
+    const { entries, writtenOffsets, pendingBytes } = loaded.index
+    if (entries - writtenOffsets >= PENDING_ENTRIES || pendingBytes >= PENDING_BYTES) {
       void this.#persist(loaded)
     }
   }
@@ -91,11 +97,11 @@ export class IndexStore {
     const { directory, base } = segment
     if (options.scan) await this.ensure(segment, 'times')
     const loaded = this.#loaded.get(segmentFile(directory, base, 'log'))
-    if (loaded?.index.hasTimes !== true || loaded.index.coveredTo !== segment.bytes) return false
+    if (loaded === undefined || loaded.index.coveredTo !== segment.bytes) return false
     loaded.index.seal()
     await this.#persist(loaded)
     const { index } = loaded
-    if (index.coveredTo !== segment.bytes || !loaded.trimmed) return false
+    if (!index.hasTimes || index.coveredTo !== segment.bytes || !loaded.trimmed) return false
     if (index.writtenOffsets < index.entries || index.writtenTimes < index.timeEntries) return false
     try {
       for (const kind of ['index', 'timeindex'] as const) {
@@ -120,8 +126,10 @@ export class IndexStore {
     let loaded = this.#loaded.get(path)
     if (loaded === undefined) loaded = await this.#load(path, segment)
     else this.#touch(path, loaded)
+    while (needed === 'times' && !loaded.index.hasTimes) {
+      await (loaded.rebuilding ??= this.#rebuild(path, segment, loaded))
+    }
     const { index } = loaded
-    if (needed === 'times' && !index.hasTimes) this.#cut(path, loaded, 0)
     if (index.coveredTo >= segment.bytes) return index
     const from = index.coveredTo
     try {
@@ -134,6 +142,16 @@ export class IndexStore {
     // The place that the file named to go on from was none: only the segment itself decides whether it is damaged.
     await this.distrust(segment.directory, segment.base)
     return this.ensure(segment, needed)
+  }
+
+  /** Reads go on using the old index until the new one is complete. */
+  async #rebuild(path: string, segment: IndexedSegment, loaded: Loaded): Promise<void> {
+    const { cuts } = loaded
+    const index = new SegmentIndex(segment.base, segment.intervalBytes)
+    await this.#catchUp(path, segment, index).finally(() => (loaded.rebuilding = undefined))
+    if (loaded.cuts !== cuts) return
+    loaded.index = index
+    await this.#rewrite(path, loaded)
   }
 
   async #catchUp(path: string, segment: IndexedSegment, index: SegmentIndex): Promise<void> {
@@ -149,23 +167,24 @@ export class IndexStore {
     )
   }
 
-  /** The segment was cut to `bytes`; its file still holds them. */
+  /** Durably removes the entries from file position `bytes` on. */
   async cut(directory: string, base: Offset, bytes: number): Promise<void> {
     const path = segmentFile(directory, base, 'log')
     const loaded = this.#loaded.get(path)
-    if (loaded === undefined) {
-      await this.#unlinkFiles(directory, base)
-      return
-    }
-    this.#cut(path, loaded, bytes)
-    await this.#persist(loaded)
+    const trim = () => trimOffsetIndex(this.#disk, directory, base, bytes)
+    if (loaded === undefined) return this.#unlinkFiles(directory, base).then(trim)
+    loaded.index.cut(bytes)
+    const trimming = loaded.files.then(trim)
+    loaded.files = Promise.allSettled([trimming])
+    await Promise.all([trimming, this.#rewrite(path, loaded)])
   }
 
-  #cut(path: string, loaded: Loaded, bytes: number): void {
-    loaded.index.cut(bytes)
+  /** Entries that were written, or are being written, are no longer the index's. */
+  #rewrite(path: string, loaded: Loaded): Promise<void> {
     this.#count(path, loaded)
     loaded.trimmed = false
     loaded.cuts++
+    return this.#persist(loaded)
   }
 
   /** The segment goes: its index files too. */
@@ -185,12 +204,12 @@ export class IndexStore {
 
   async #load(path: string, segment: IndexedSegment): Promise<Loaded> {
     const { directory, base } = segment
-    const offsets = await readFileIfThere(this.#disk, segmentFile(directory, base, 'index'))
-    const times = await readFileIfThere(this.#disk, segmentFile(directory, base, 'timeindex'))
+    const offsets = await readIndexFile(this.#disk, segmentFile(directory, base, 'index'))
+    const times = await readIndexFile(this.#disk, segmentFile(directory, base, 'timeindex'))
     const existing = this.#loaded.get(path)
     if (existing !== undefined) return existing
     const index = new SegmentIndex(base, segment.intervalBytes)
-    index.load(offsets ?? new Uint8Array(), times ?? new Uint8Array(), segment.bytes)
+    index.load(offsets, times, segment.bytes)
     const loaded: Loaded = {
       index,
       directory,
@@ -203,9 +222,9 @@ export class IndexStore {
     return loaded
   }
 
-  #persist(loaded: Loaded): Promise<void> {
+  async #persist(loaded: Loaded): Promise<void> {
     loaded.files = loaded.files.then(() => this.#write(loaded))
-    return loaded.files
+    await loaded.files
   }
 
   async #write(loaded: Loaded): Promise<void> {

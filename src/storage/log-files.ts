@@ -265,14 +265,16 @@ export class LogFiles {
     const segment = log.state.segments.find((s) => s.baseOffset === cut)
     if (segment === undefined) return
     const { bytes, baseOffset } = segment
+    const path = segmentFile(log.path, baseOffset, 'log')
     try {
-      const path = segmentFile(log.path, baseOffset, 'log')
+      await this.#indexes.cut(log.path, baseOffset, bytes)
       await this.#files.use(path, (file) => file.truncate(bytes))
+      // A scan may have indexed the old bytes again meanwhile.
+      await this.#indexes.cut(log.path, baseOffset, bytes)
     } catch (error) {
       if (!isDiskError(error, 'ENOENT')) throw error
       // What is missing is known as damage, and need not be cut.
     }
-    await this.#indexes.cut(log.path, baseOffset, bytes)
   }
 
   /** A reader that was under way may open it again before it is gone: left open, it would keep its place on the disk. */

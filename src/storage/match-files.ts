@@ -5,6 +5,7 @@
 import type { DirectoryEntry, Disk } from '../env/disk.ts'
 import { isDiskError, unlinkIfThere } from './files.ts'
 import { findDamage, type SegmentDamage } from './find-damage.ts'
+import { trimOffsetIndex } from './index-files.ts'
 import { listIfThere } from './log-files.ts'
 import type { LogState, SegmentState } from './log-state.ts'
 import type { NodeState } from './node-state.ts'
@@ -70,8 +71,9 @@ async function matchLog(env: StoreEnv, path: string, log: LogState): Promise<Seg
       continue
     }
     if (parsed.kind !== 'log') {
-      // Offset entries are checked when they are used. A wrong time entry would go unnoticed.
-      if (parsed.kind !== 'index' && !segment.indexed) await unlinkIfThere(disk, `${path}/${name}`)
+      // A wrong time entry would go unnoticed, and the offset index of a rewritten segment may be that of its predecessor.
+      const isUsable = segment.indexed || (parsed.kind === 'index' && segment.revision === 0)
+      if (!isUsable) await unlinkIfThere(disk, `${path}/${name}`)
       continue
     }
     seen.add(parsed.base)
@@ -141,6 +143,7 @@ async function cut(
   base: LogState['endOffset'],
   bytes: number,
 ): Promise<void> {
+  await trimOffsetIndex(disk, path, base, bytes)
   const file = await disk.open(segmentFile(path, base, 'log'), 'write')
   try {
     await file.truncate(bytes)

@@ -50,9 +50,14 @@ export class SegmentIndex {
     return this.#times.length
   }
 
-  /** False if only the offset index was loaded. Time entries then need a scan of the whole segment, after `cut(0)`. */
+  /** False if only the offset index was loaded. Time entries then need a scan of the whole segment. */
   get hasTimes(): boolean {
     return this.#hasTimes
+  }
+
+  /** Of the segment, from the first entry that is not in the file. */
+  get pendingBytes(): number {
+    return this.coveredTo - (this.#positions[this.writtenOffsets] ?? this.coveredTo)
   }
 
   /** Where the scan for the batches above `coveredTo` begins. */
@@ -102,7 +107,6 @@ export class SegmentIndex {
     this.#maxTimestampRelative = this.#timeRelative.at(-1) ?? 0
     this.#dropped = undefined
     if (keep > 0) this.#dropLastEntry()
-    else this.#hasTimes = true
   }
 
   /** Where to scan from for the batch that holds `offset`. */
