@@ -3,10 +3,12 @@
 // tests on it, the test that killed it last time first. `targets.ts` says which parts, places and tests those are.
 //
 //   node verify/mutants/main.ts [--target storage] [--seeds 400] [--jobs 2] [--only src/raft/] [--skip 40] [--new] [--write] [--list]
+//                               [--since COMMIT]
 //
 // Prints one line per mutant. One that survives is a test that is missing, or changes nothing that can be seen: those
 // stand in `equivalent.ts` with the reason. `--write` puts what it found into the target's `killers-*.txt`; `--new` tries only
 // those of which that knows nothing; `--only` those whose path or key begins so. `--seeds` is for the fuzz.
+// `--since` selects the mutants that begin on a line that has changed since the commit.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -15,6 +17,7 @@ import { cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'n
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { commandLine } from '../../tools/command-line.ts'
+import { linesChangedSince } from './changed-lines.ts'
 import type { Mutant } from './find-mutants.ts'
 import {
   describeKiller,
@@ -229,6 +232,7 @@ async function main(): Promise<boolean> {
       seeds: { type: 'string', default: '400' },
       jobs: { type: 'string', default: '2' },
       only: { type: 'string', default: '' },
+      since: { type: 'string' },
       list: { type: 'boolean', default: false },
       skip: { type: 'string', default: '0' },
       new: { type: 'boolean', default: false },
@@ -243,7 +247,9 @@ async function main(): Promise<boolean> {
   const effort = { target, seeds: Number(values.seeds), known }
   const all = await readMutants(target)
   const isKilled = (key: string): boolean => known.has(key) && known.get(key)?.kind !== 'nobody'
+  const changed = values.since === undefined ? undefined : linesChangedSince(values.since)
   const mutants = all
+    .filter(({ path, line }) => changed?.has(`${path}:${line}`) ?? true)
     .filter(({ path, key }) => [path, key].some((text) => text.startsWith(values.only)))
     .filter((mutant) => !values.new || !(isKilled(mutant.key) || mutant.key in equivalent))
     .slice(Number(values.skip))

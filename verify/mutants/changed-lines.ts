@@ -1,0 +1,24 @@
+// The source lines that a change touched, so that its mutants can be tried without the rest.
+
+import { execFileSync } from 'node:child_process'
+import { ROOT } from './read-mutants.ts'
+
+/** As `path:line` in the working tree. Untracked files are not included. */
+export function linesChangedSince(commit: string): ReadonlySet<string> {
+  const format = ['--unified=0', '--no-prefix', '--no-color', '--no-ext-diff', '--find-renames']
+  const args = ['diff', ...format, '--end-of-options', commit, '--', 'src']
+  return addedLines(execFileSync('git', args, { cwd: ROOT, encoding: 'utf8', maxBuffer: Infinity }))
+}
+
+/** `diff` has neither context lines nor path prefixes. */
+export function addedLines(diff: string): ReadonlySet<string> {
+  const added = new Set<string>()
+  let path = ''
+  for (const line of diff.split('\n')) {
+    path = /^\+\+\+ (.+)/.exec(line)?.[1] ?? path
+    const [, first, count = '1'] = /^@@ \S+ \+(\d+)(?:,(\d+))? @@/.exec(line) ?? []
+    if (first === undefined) continue
+    for (let i = 0; i < Number(count); i++) added.add(`${path}:${Number(first) + i}`)
+  }
+  return added
+}
