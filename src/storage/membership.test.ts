@@ -9,6 +9,7 @@ import type { Voter } from '../base/voter.ts'
 import { VoterSet } from '../base/voter-set.ts'
 import { ByteReader, ByteWriter } from './byte-io.ts'
 import { decodeCheckpoint, encodeCheckpoint } from './checkpoint.ts'
+import { logsInJournal } from './damaged-logs.ts'
 import { dumpCheckpoint } from './dump.ts'
 import { readWholeFile } from './files.ts'
 import { decodeRecord, encodeRecord, type JournalRecord } from './journal-record.ts'
@@ -174,4 +175,27 @@ test('when the checkpoint is damaged, the journal still tells the latest voters'
     damage.logs.map((each) => each.voters?.toString()),
     ['2,1'],
   )
+})
+
+test('the voters of the highest epoch are reported, in whatever order the journal files are read', async () => {
+  const world = new World()
+  for (const [epoch, set] of [
+    [2, JOINT],
+    [3, JOINT.final],
+  ] as const) {
+    const store = await opened(world)
+    const log = store.get(A) ?? create(store)
+    log.startEpoch(asLeaderEpoch(epoch), set)
+    append(log)
+    await world.do(store.flush())
+    world.host.kill()
+  }
+  const { disk } = world
+  const journal = `${DIRECTORY}/journal`
+  const files = await world.do(disk.list(journal))
+  for (const order of [files, files.toReversed()]) {
+    disk.list = () => Promise.resolve(order)
+    const [log] = await world.do(logsInJournal(disk, journal, []))
+    assert.equal(String(log?.voters), '2,1')
+  }
 })

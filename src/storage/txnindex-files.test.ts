@@ -106,3 +106,19 @@ test('a marker is accepted when producers are refused for lack of space', async 
   await world.do(log.settled())
   assert.deepEqual(log.durable, log.end)
 })
+
+test('a checkpoint whose deletion can not be made durable ends the process before the install counts', async () => {
+  const world = new World()
+  const store = await world.open()
+  await world.do(store.raiseLevel(Level.TRANSACTIONS))
+  const log = create(store)
+  await world.do(store.flush())
+  assert.ok(await world.do(log.txnIndex.save(update(1))))
+  world.disk.holds = ({ operation }) => operation === 'syncDirectory'
+  log.install({ logStart: asOffset(0), epochs: log.epochs.entries.slice() })
+  assert.equal(await world.settles(log.settled()), false)
+  world.host.faults.add({ operation: 'syncDirectory', path: /logs/, code: 'EIO' })
+  world.disk.release()
+  await world.pass(1000)
+  assert.match(JSON.stringify(world.host.fatals), /an index file could not be deleted/)
+})
