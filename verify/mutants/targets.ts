@@ -105,6 +105,8 @@ const RAFT: Target = {
     { folder: 'src/replication/batched', only: /^/ },
     { folder: 'src/cluster', only: CLUSTER },
     { folder: 'src/cluster/liveness', only: /^(?!heartbeat|liveness-options)/ },
+    // These keep the order of a lane, and decide when the memory of a batched frame is reused.
+    { folder: 'src/cluster/transport', only: /^(?:frame-builder|send-queue)\./ },
   ],
   copies: ['src/raft', 'src/cluster', 'src/replication'],
   rules: {
@@ -201,6 +203,12 @@ const RAFT: Target = {
       tests: [{ folder: 'src/cluster/liveness', only: /^/ }],
       files: /^src\/cluster\/liveness\//,
       timeoutMs: 60_000,
+    },
+    {
+      kind: 'unit',
+      tests: [{ folder: 'src/cluster/transport', only: /^(?:frame-builder|send-queue)\./ }],
+      files: /^src\/cluster\/transport\//,
+      timeoutMs: 10_000,
     },
     {
       kind: 'unit',

@@ -176,3 +176,58 @@ test('entries are refused past the high mark, until the queue has drained', () =
   queue.drained()
   assert.deepEqual([drains, addEntry(queue, 1, 1)], [[0], true])
 })
+
+test('an open frame still takes entries past the high mark', () => {
+  const { connection, queue } = setUp()
+  connection.pendingBytes = MARK
+  assert.deepEqual([addEntry(queue, 1, 1), addEntry(queue, 2, 1)], [true, true])
+  queue.flush()
+  assert.equal(addEntry(queue, 3, 1), false)
+})
+
+test('a frame that follows an early flush leaves at the end of the turn', async () => {
+  const { simulation, connection, queue } = setUp()
+  addEntry(queue, 1, 1)
+  queue.flush()
+  addEntry(queue, 2, 1)
+  await simulation.run()
+  assert.equal(connection.writes.length, 2)
+})
+
+test('an empty queue writes nothing', () => {
+  const { connection, queue } = setUp()
+  queue.flush()
+  queue.finish()
+  assert.deepEqual(connection.writes, [])
+})
+
+test('a blocked queue schedules no flush', async () => {
+  const { simulation, queue } = setUp()
+  queue.push([new Uint8Array(1 << 20)])
+  await simulation.run()
+  const { events } = simulation
+  assert.ok(addEntry(queue, 1, 1))
+  await simulation.run()
+  assert.equal(simulation.events, events)
+})
+
+test('a refused sender resumes just below half the high mark, unless the queue has ended', () => {
+  for (const hasEnded of [false, true]) {
+    const { connection, queue, drains } = setUp()
+    connection.pendingBytes = MARK + 1
+    addEntry(queue, 1, 1)
+    if (hasEnded) queue.end()
+    for (const bytes of [MARK / 2, MARK / 2 - 1]) {
+      connection.pendingBytes = bytes
+      queue.drained()
+    }
+    assert.deepEqual(drains, hasEnded ? [] : [MARK / 2 - 1])
+    assert.equal(queue.pendingBytes, hasEnded ? 0 : MARK / 2 - 1)
+  }
+})
+
+test('an entry counts as activity until that is next asked for', () => {
+  const { queue } = setUp()
+  addEntry(queue, 1, 1)
+  assert.deepEqual([queue.takeIdle(), queue.takeIdle()], [false, true])
+})
