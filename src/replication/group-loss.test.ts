@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { asLeaderEpoch, asOffset } from '../base/brand.ts'
+import { asLeaderEpoch, asNodeId, asOffset } from '../base/brand.ts'
 import { LoneGroup } from './testing/lone-group.ts'
 
 const ERA = asLeaderEpoch(1_000_000)
@@ -28,4 +28,16 @@ test('R10: one whose log is not complete lets go of it, and has to be told once 
   assert.deepEqual([lone.raft.suspect, lone.raft.end.offset], [true, 0])
   lone.sync()
   assert.equal(lone.group.acceptLoss(asLeaderEpoch(2 * ERA)), true)
+})
+
+test('the given voters replace the old ones, and an empty list leaves this replica as the sole voter', () => {
+  for (const [nodes, expected] of [
+    [[1, 4], '1,4'],
+    [[], '1'],
+  ] as const) {
+    const { group } = new LoneGroup()
+    const voters = nodes.map((node) => ({ nodeId: asNodeId(node), directoryId: `d${node}` }))
+    assert.equal(group.acceptLoss(ERA, voters), true)
+    assert.equal(String(group.raft.voters), expected)
+  }
 })

@@ -99,3 +99,49 @@ test('a follower acknowledges the same in entries, unless an entry would leave s
     assert.ok(!isSteadyAck({ ...ack, ...change }))
   }
 })
+
+test('a leader without followers keeps no batches for a pump, which a single node never runs', () => {
+  const lone = new LoneGroup({ commitMayWait: true, voters: 1, up: [] })
+  lone.sync()
+  lone.sync()
+  lone.takeTrace()
+  assert.equal(lone.write().kind, 'accepted')
+  assert.ok(!lone.takeTrace().includes('dirty'))
+})
+
+test('a commit without records travels as an entry', () => {
+  const lone = new LoneGroup({ up: [2] }).established()
+  lone.write()
+  lone.group.pump()
+  lone.sync()
+  lone.ack(2)
+  lone.takeSent()
+  lone.batches = true
+  lone.group.pump()
+  const commits = lone.takeSent().map(({ message }) => message.kind === 'append' && message.commit)
+  assert.deepEqual([lone.entries, commits], [1, [at(2, 7)]])
+})
+
+test('R5: a suspect follower reports that it is suspect to a leader that takes entries', () => {
+  const lone = new LoneGroup({ suspect: true })
+  lone.batches = true
+  lone.append()
+  lone.sync()
+  const ack = lone.takeSent().at(-1)!.message as AppendAck
+  assert.deepEqual([ack.durable, ack.suspect], [at(2, 6), true])
+})
+
+test('a waiting commit is sent with one pump once consumers fetch from followers', () => {
+  const lone = new LoneGroup({ commitMayWait: true, up: [2] }).established()
+  lone.write()
+  lone.group.pump()
+  lone.sync()
+  lone.ack(2)
+  lone.takeSent()
+  lone.takeTrace()
+  lone.group.sendCommitsPromptly()
+  lone.group.sendCommitsPromptly()
+  assert.deepEqual(lone.takeTrace(), ['dirty'])
+  lone.group.pump()
+  assert.deepEqual(lone.takeKinds(), ['append to 2'])
+})

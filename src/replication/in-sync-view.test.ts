@@ -143,3 +143,12 @@ test('of groups that others lead nothing is told', () => {
   view.view.watch()
   assert.deepEqual(view.told, [])
 })
+
+test('a learner is not in sync, even if it holds the whole log', () => {
+  const lone = new LoneGroup({ voters: 2, up: [2] }).established()
+  lone.up.add(3)
+  lone.group.peers.setStandingLearners([{ nodeId: three, directoryId: 'd3' }])
+  lone.group.pump()
+  lone.ack(3)
+  assert.deepEqual(new View(lone, one).inSync, [1, 2])
+})

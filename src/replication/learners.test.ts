@@ -47,6 +47,31 @@ test('R7: a learner at the same position as the voters does not share their unco
   ])
 })
 
+test("a learner's copy rate counts the throttled bytes, from their first acknowledgement on", (t) => {
+  const lone = withLearner((one) => one.knows.set(4, Level.MEMBERSHIP - 1))
+  t.mock.method(lone.log, 'segments', () => [])
+  lone.ack(4)
+  lone.write()
+  lone.sync()
+  lone.ack(2)
+  lone.nowMs += 2_000
+  lone.group.pump()
+  const { bytes } = lone.takeSent().findLast(({ to }) => to === 4)!
+  assert.ok(bytes.length > 0)
+  lone.ack(4)
+  lone.nowMs += 1_000
+  assert.equal(lone.group.catchUps()[0]?.bytesPerSecond, bytes.length)
+})
+
+test('a suspect learner lags even before the first commit, when it has nothing to copy', () => {
+  const lone = new LoneGroup().lead()
+  lone.up.add(4)
+  lone.group.peers.setStandingLearners(voters(4))
+  assert.deepEqual(lone.group.followers.lagging(30_000), [])
+  lone.ack(4, { suspect: true })
+  assert.deepEqual(lone.group.followers.lagging(30_000), [4])
+})
+
 test('the change waits for the learner and for its build, and an older step is ignored', () => {
   const lone = withLearner((one) => one.knows.set(4, Level.MEMBERSHIP - 1))
   const { peers } = lone.group

@@ -7,6 +7,7 @@ import { KNOWN_LEVELS, Level } from '../base/format-level.ts'
 import { buildBatch } from '../records/build.ts'
 import { CallError } from '../cluster/rpc.ts'
 import { FrameKind } from '../cluster/frame-kinds.ts'
+import { Transport } from '../cluster/transport/transport.ts'
 import { DEFAULT_TIMING } from './options.ts'
 import { appendBytes, putAppend } from './batched/entry-codec.ts'
 import { groupKeyOf } from './group-id.ts'
@@ -394,6 +395,15 @@ test('each entry of a batched frame reaches its group, unless that is closed or 
   await cluster.until(() => cluster.node.isUp(two))
   await sendAppends(90)
   assert.deepEqual([open.raft.term < 90, cluster.peer(2).count('deferred')], [true, 2])
+})
+
+test('the data lane is flushed after a pump, so an append does not wait for another turn', async (t) => {
+  const cluster = await ScriptedCluster.start()
+  const group = await cluster.leading()
+  const { mock } = t.mock.method(Transport.prototype, 'flush')
+  group.append(buildBatch([{ key: null, value: null, timestampMs: 1 }]), undefined)
+  await cluster.until(() => group.raft.followers.get(two)?.next.offset === 1)
+  assert.deepEqual(mock.calls[0]?.arguments, ['data'])
 })
 
 // Time

@@ -151,3 +151,15 @@ for (const [count, withinMs] of [
     assert.deepEqual([trace.length, time.size], [count, 0])
   })
 }
+
+test('a late acknowledgement does not postpone the commit of a quiet group', async () => {
+  const time = new ManualTimers()
+  const wakeups = new Wakeups({ clock: time, timers: time })
+  const trace: string[] = []
+  const group = new Group('quiet', Infinity, trace)
+  wakeups.commitWaits(group)
+  await time.pass(60)
+  wakeups.commitWaits(group)
+  await time.pass(40)
+  assert.deepEqual(trace, ['commit quiet'])
+})

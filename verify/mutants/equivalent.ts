@@ -12,6 +12,10 @@ export const EQUIVALENT_STORAGE: Readonly<Record<string, string>> = {
     'within the bound, the loop takes nothing from the sizes that follow',
   'log-state.ts /LogState/truncate always: offset < this.fileEnd':
     'where the cut is at or above the end of the files, no segment begins or ends above it, so that none is removed or cut',
+  "damaged-logs.ts /startWithVoters always: record.type === 'epoch-start'":
+    'no other record has a `voters` field',
+  "journal-record.ts /typeOf always: record.type === 'epoch-start'":
+    'no other record has a `voters` field',
 }
 
 export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
@@ -96,4 +100,47 @@ export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
     'what has no bytes takes nothing of the window',
   'replicator.ts /Replicator/readAndSend never: from === below':
     'a read of nothing, at the end of the log, answers with nothing, from memory',
+  'entry-codec.ts /readEntry never: length === 0':
+    'saves an allocation: an empty view of the frame equals the shared empty payload',
+  'follower.ts /Follower/take never: batches[0]!.nextOffset > ours':
+    'saves a copy: the filter keeps every batch if it keeps the first',
+  'follower.ts /Follower/take never: areAllNew':
+    'saves a copy: the filter keeps every batch if it keeps the first',
+  'progress-tracker.ts /ProgressTracker/clearances never: this.#round === 0':
+    'saves a loop: every suspicion raises the round, so in round 0 the loop finds none',
+  'raft.ts /Raft/step always: ops.some(mayChangeVoters)':
+    'saves a comparison: the voters change only with a log operation other than an append',
+  "raft.ts  always: kind !== 'append'":
+    'saves a comparison: an append leaves the voters as they were last reported',
+  'followers.ts /Followers/lagging never: caughtUp':
+    'saves a clock read: `inSync` is true for a follower that has caught up',
+  'in-sync-view.ts /InSyncView/inSync never: replicas.every(isInSync)':
+    'saves a copy: the filter then keeps every replica',
+  "in-sync-view.ts /InSyncView/broadcastChanges never: group.raft.role !== 'leader'":
+    'saves an allocation: only a leader has followers that could lag',
+  'log-changes.ts /LogChanges/append never: end - at === within.length':
+    'saves an allocation: a view of the whole array has the same bytes',
+  'replicator.ts /Replicator/forgetAll unset: this.#fresh = undefined':
+    "only frees memory earlier: a new leader's first pump sends probes, which are never entries, and then drops the batches",
+  'send-window.ts /SendWindow/remove unset: oldest.next = undefined':
+    'only helps the garbage collector: nothing reads a removed entry',
+  'send-queue.ts /SendQueue unset: this.#flush = undefined':
+    '`flush` clears it too, and cancelling a timer that has fired does nothing',
+  'send-queue.ts /SendQueue/flush never: this.#ended': 'an ended queue has no chunks',
+  'send-queue.ts /SendQueue/finish never: this.#ended':
+    'an ended queue has no chunks, and may be ended again',
+  'send-queue.ts /SendQueue/end unset: this.#flush = undefined':
+    'an ended queue schedules no flush',
+  'send-queue.ts /SendQueue/end unset: this.#chunks = []':
+    'only frees memory: an ended queue hands nothing over',
+  'send-queue.ts /SendQueue/end unset: this.#awaiting = []':
+    'only frees memory: an ended queue hands nothing over',
+  'send-queue.ts /SendQueue/end unset: this.#bytes = 0':
+    'an ended queue reports no pending bytes, whatever it has counted',
+  'send-queue.ts /SendQueue/whenTaken never: this.#awaiting.length === 0':
+    'saves a search: the count is then 0',
+  'send-queue.ts /SendQueue/whenTaken never: count === 0':
+    'saves a callback that would call nobody',
+  'followers.ts /Followers/lagging always: suspect':
+    'saves a clock read: the next condition tests `suspect` again, and `inSync` is true for a follower that has caught up',
 }

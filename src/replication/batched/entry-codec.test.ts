@@ -6,7 +6,14 @@ import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import type { AppendAck } from '../../raft/messages.ts'
 import { at, oneRecord } from '../testing/fake-log.ts'
-import { ackBytes, appendBytes, putAck, putAppend, readEntry } from './entry-codec.ts'
+import {
+  ackBytes,
+  appendBytes,
+  isSteadyAppend,
+  putAck,
+  putAppend,
+  readEntry,
+} from './entry-codec.ts'
 import { GroupIndex } from './group-index.ts'
 
 const fromHex = (text: string) => Uint8Array.from(Buffer.from(text.replaceAll(' ', ''), 'hex'))
@@ -77,10 +84,30 @@ test('an entry that is cut off or malformed is refused', () => {
   }
 })
 
+test('an entry with an empty group id is refused, even if its fields are valid', () => {
+  const entry = Uint8Array.of(2, 0, ...ACK.subarray(2 + KEY.length))
+  assert.throws(() => readEntry(entry, 0), ProtocolError)
+})
+
+test('an entry with the offset -1 is refused', () => {
+  assert.throws(() => readEntry(ACK.slice().fill(0xff, -8), 0), /has the offset -1 /)
+})
+
+test('an append is no entry if it is a probe, or has a position of an earlier term', () => {
+  const offsets = { from: asOffset(8), below: asOffset(9) }
+  const plan = { kind: 'append', prev: at(7, 8), starts: [], probe: false, ...offsets } as const
+  const fields = { ...COMMON, commit: at(7, 8) }
+  assert.ok(isSteadyAppend(plan, fields))
+  assert.ok(!isSteadyAppend({ ...plan, probe: true }, fields))
+  assert.ok(!isSteadyAppend({ ...plan, prev: at(6, 8) }, fields))
+  assert.ok(!isSteadyAppend(plan, { ...fields, commit: at(6, 8) }))
+})
+
 test('the index finds a group by its whole id, also where hashes collide', () => {
   for (const [id, colliding] of [
     ['declinate', 'macallums'],
     ['costarring', 'liquid'],
+    ['t-0rqfb1d4', 't-0'],
   ] as const) {
     const index = new GroupIndex<{ key: Uint8Array }>()
     const find = (name: string) => index.find(keyOf(`<${name}>`), 1, name.length + 1)

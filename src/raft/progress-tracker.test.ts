@@ -1,0 +1,42 @@
+// When a leader has nothing left to send but its commit, which may then wait for the next records.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asNodeId, asOffset } from '../base/brand.ts'
+import { ACK, at, NOW, Single } from './testing/single.ts'
+
+/** Both followers hold the whole log, and have not been sent the commit. */
+function leader(): Single {
+  const single = new Single().lead()
+  single.sync()
+  for (const follower of [2, 3]) single.send(follower)
+  for (const follower of [2, 3]) single.receive(follower, ACK)
+  assert.equal(single.raft.hasSentAllButCommit, true)
+  return single
+}
+
+const CHANGES: Readonly<Record<string, (single: Single) => unknown>> = {
+  'an append': (single) => single.step({ kind: 'appended', end: at(2, 7) }),
+  'a new log start': (single) => single.step({ kind: 'advance-log-start', offset: asOffset(3) }),
+  'a confirmation round': (single) => single.receive(2, { ...ACK, suspect: true }),
+}
+
+for (const [name, change] of Object.entries(CHANGES)) {
+  test(`${name} is pending until every follower was sent it`, () => {
+    const single = leader()
+    change(single)
+    for (const follower of [2, 3]) {
+      assert.equal(single.raft.hasSentAllButCommit, false)
+      single.send(follower)
+    }
+    assert.equal(single.raft.hasSentAllButCommit, true)
+  })
+}
+
+test('nothing is pending for a follower that is down, and a probe is when it returns', () => {
+  const single = leader()
+  single.step({ kind: 'peer-down', peer: asNodeId(3), nowMs: NOW })
+  assert.equal(single.raft.hasSentAllButCommit, true)
+  single.up(3)
+  assert.equal(single.raft.hasSentAllButCommit, false)
+})
