@@ -16,7 +16,7 @@ import {
 import { LEASE_FOLDER } from '../../src/tiering/fence/lease-markers.ts'
 import { decodeManifest, decodePage } from '../../src/tiering/manifest-codec.ts'
 import type { Manifest, TieredSegment } from '../../src/tiering/manifest.ts'
-import { tieredPartitionOf } from '../../src/tiering/object-names.ts'
+import { isManifest, tieredPartitionOf } from '../../src/tiering/object-names.ts'
 import type { Invariants } from './invariants.ts'
 import type { SimNode } from './node.ts'
 import type { Problem } from './problems.ts'
@@ -38,6 +38,9 @@ export class TierWatch {
   /** The newest that any node has applied. */
   #image: MetadataImage | undefined
   readonly #inForce = new Map<LogId, InForce>()
+  readonly #everTieredTopics = new Set<string>()
+  /** Topics that had a manifest in the bucket when a node started, so that its uploader may have forgotten it. */
+  readonly #interruptedTopics = new Set<string>()
 
   constructor(store: SimS3, invariants: Invariants, report: (problem: Problem) => void) {
     this.#store = store
@@ -56,7 +59,11 @@ export class TierWatch {
     return [...this.#inForce.values()].reduce((sum, { segments }) => sum + segments.length, 0)
   }
 
+  /** Called at each start of a node. */
   follow(metadata: Pick<MetadataView, 'image' | 'onChange'>): void {
+    for (const key of this.#store.server.objects.keys()) {
+      if (isManifest(key)) this.#interruptedTopics.add(key.split('/')[2]!)
+    }
     this.#take(metadata.image)
     metadata.onChange(({ image }) => this.#take(image))
   }
@@ -66,6 +73,7 @@ export class TierWatch {
     this.#image = image
     for (const log of this.#inForce.keys()) if (!image.tiers.has(log)) this.#inForce.delete(log)
     for (const [log, state] of image.tiers) {
+      this.#everTieredTopics.add(tieredPartitionOf(log).topicId)
       if (this.#inForce.get(log)?.state.manifest === state.manifest) continue
       const found = this.#read(log, state)
       if (found === undefined) continue
@@ -180,7 +188,9 @@ export class TierWatch {
       // What was uploaded before there is a manifest can't be told from what one may still lead to.
       const isEarly =
         image.topicsById.has(topicId) && !image.tiers.has(asLogId(`${topicId}-${partition}`))
-      if (!ledTo.has(name) && !isEarly) yield name
+      // A first upload that was complete but never committed looks like a lost topic's last copy (`RemoveOptions.sparesTopics`).
+      const isSpared = this.#interruptedTopics.has(topicId) && !this.#everTieredTopics.has(topicId)
+      if (!ledTo.has(name) && !isEarly && !isSpared) yield name
     }
   }
 
