@@ -93,7 +93,8 @@ async function filesAt(path: string, disk: Disk): Promise<string[]> {
   if (journal) files.push(...(await filesAt(`${path}/journal`, disk)))
   if (files.length > 0) return files
   throw new Failure(
-    `${path} holds no segment, journal file or checkpoint; see chronik dump --help for the supported files`,
+    `${path} holds no segment, journal file or checkpoint; a partition's newest records may be only in the journal, ` +
+      'which a dump of the data directory shows; see chronik dump --help for the supported files',
   )
 }
 
