@@ -38,6 +38,7 @@ public final class FlatOut {
             if (args[i].startsWith("@")) config.load(new FileReader(args[i].substring(1)));
             else config.put(setting[0], setting[1]);
         }
+        Leaders.await(config, args[0]);
         var run = new FlatOut(args[0], Integer.parseInt(args[1]), config);
         run.measure(Double.parseDouble(args[2]), Double.parseDouble(args[3]));
     }

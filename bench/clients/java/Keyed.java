@@ -3,6 +3,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Properties;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -34,7 +35,9 @@ public final class Keyed {
     private Keyed(String bootstrap, String topic) {
         this.topic = topic;
         new Random(1).nextBytes(payload);
-        Map<String, Object> config = Map.of("bootstrap.servers", bootstrap, "enable.metrics.push", false);
+        var config = new Properties();
+        config.putAll(Map.of("bootstrap.servers", bootstrap, "enable.metrics.push", false));
+        Leaders.await(config, topic);
         producer = new KafkaProducer<>(config, new ByteArraySerializer(), new ByteArraySerializer());
     }
 
