@@ -16,7 +16,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, type TestContext, test } from 'node:test'
-import { fileURLToPath } from 'node:url'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 import type { ChaosReport } from '../../src/chaos/report-data.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 import { killAll, NodeProcess, root, withoutRunner } from '../node/node-process.ts'
@@ -123,6 +123,8 @@ function bringNode(context: TestContext): void {
 /** Loaded first, it makes of this Node one that is too old, can't become another program, and lacks the newer names. */
 function olderNode(): string {
   const preload = join(folder, 'older-node.mjs')
+  const olderZlib = join(folder, 'older-zlib.cjs')
+  writeFileSync(olderZlib, 'module.exports = globalThis.olderZlib')
   const newer = ['zstdCompressSync', 'zstdDecompressSync']
   writeFileSync(
     preload,
@@ -133,10 +135,9 @@ function olderNode(): string {
     delete process.execve
     const old = Object.fromEntries(Object.entries(zlib).filter(([name]) => !${JSON.stringify(newer)}.includes(name)))
     globalThis.olderZlib = old
-    const source = 'export default globalThis.olderZlib'
+    const url = ${JSON.stringify(pathToFileURL(olderZlib).href)}
     module.registerHooks({
-      resolve: (specifier, context, next) =>
-        specifier === 'node:zlib' ? { url: 'data:text/javascript,' + source, shortCircuit: true } : next(specifier, context),
+      resolve: (specifier, context, next) => specifier === 'node:zlib' ? { url, shortCircuit: true } : next(specifier, context),
     })`,
   )
   return preload

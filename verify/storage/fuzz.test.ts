@@ -7,7 +7,7 @@ import { describeFailure, fuzzSeed } from './run.ts'
 
 /** Few that show everything that is counted below; `npm run verify` runs ten thousand. */
 const FIRST_SEED = 81
-const LAST_SEED = 110
+const LAST_SEED = 121
 
 test(`storage keeps what it reported durable, seeds ${FIRST_SEED} to ${LAST_SEED}`, async () => {
   const counts = new Map<string, number>()
