@@ -79,7 +79,10 @@ export async function requireLatestLevel({ world, nodes }: Upgraded): Promise<vo
   if (nodes.some(({ wiped }) => wiped)) return
   const later = (delayMs: number, run: () => void): void => simulation.after(delayMs, run)
   const operated = { simulation, nodes, leaders: () => [], later }
-  const isLatest = (): boolean => nodes.every(({ level }) => level === KNOWN_LEVELS.max)
+  // A node that is being removed may be switched off during the wait.
+  const levels = (): number[] =>
+    nodes.filter(({ service }) => service !== 'retired').map(({ level }) => level)
+  const isLatest = (): boolean => levels().every((level) => level === KNOWN_LEVELS.max)
   const rise = async (): Promise<void> => {
     const untilMs = simulation.nowMs + Math.max(0, upgradeDelayMs) + RISEN_MS_MAX
     while (!isLatest() && simulation.nowMs < untilMs) {
@@ -89,7 +92,7 @@ export async function requireLatestLevel({ world, nodes }: Upgraded): Promise<vo
   }
   await simulation.settle(rise())
   if (isLatest()) return
-  const text = `at levels ${nodes.map(({ level }) => level).join(', ')}, although all nodes know ${KNOWN_LEVELS.max}`
+  const text = `at levels ${levels().join(', ')}, although all nodes know ${KNOWN_LEVELS.max}`
   world.report({ name: 'not-upgraded', where: 'the cluster', text })
 }
 
