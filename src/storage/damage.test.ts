@@ -411,3 +411,16 @@ test('damage below the log start matters to nobody, and reads above it go on', a
   append(log, LARGE)
   assert.equal(log.damage, undefined)
 })
+
+test('a repair that brings back later records raises the timestamp of the segment', async () => {
+  const world = new World()
+  const { log, sent } = await damagedLog(world)
+  assert.deepEqual(await unreadable(world, log), [2, 3])
+  await repair(
+    world,
+    log,
+    sent.with(2, testBatch({ baseOffset: 2, epoch: 1, timestampMs: 9000 })),
+    1,
+  )
+  assert.equal(await world.do(log.seekTimestamp(5000, log.end.offset)), 2)
+})

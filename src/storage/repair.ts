@@ -22,6 +22,8 @@ interface Job {
   readonly rewrite: SegmentRewrite
   /** Where the next batch must begin. */
   next: Offset
+  /** The leader's batches may hold later records than compaction had left here. */
+  maxTimestampMs: number
 }
 
 export class Repairs {
@@ -102,6 +104,9 @@ export class Repairs {
     const fitting = upTo(damage.to, batches, summary)
     checkBatches(log, job, fitting.bytes, fitting.summary)
     await job.rewrite.write([fitting.bytes])
+    for (const batch of fitting.summary) {
+      job.maxTimestampMs = Math.max(job.maxTimestampMs, batch.maxTimestampMs)
+    }
     job.next = asOffset(fitting.summary.at(-1)!.lastOffset + 1)
     if (job.next < damage.to) return job.next
     return this.#finish(log, job)
@@ -126,7 +131,8 @@ export class Repairs {
       base: segment.baseOffset,
       revision: log.nextRevision(segment),
     })
-    const job: Job = { damage, segment: { ...segment }, rewrite, next: from }
+    const { maxTimestampMs } = segment
+    const job: Job = { damage, segment: { ...segment }, rewrite, next: from, maxTimestampMs }
     this.#jobs.set(log, job)
     if (!(await rewrite.copy(damage.segment, 0, damage.position))) {
       throw new StoreError(
@@ -158,7 +164,7 @@ export class Repairs {
       revision: rewrite.revision,
       bytes: rewrite.bytes,
       crc: rewrite.crc,
-      maxTimestampMs: segment.maxTimestampMs,
+      maxTimestampMs: job.maxTimestampMs,
       tombstonesRemovedBelow: asOffset(0),
     })
     await log.txnIndex.discard()
