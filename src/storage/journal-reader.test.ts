@@ -76,12 +76,21 @@ function journal(files: readonly (readonly number[])[], firstLsn = 1): Uint8Arra
 function slotsOf(files: readonly Uint8Array[]): ReadableSlot[] {
   const slots: ReadableSlot[] = []
   for (const [i, bytes] of files.entries()) {
-    slots.push({ name: `${i}`, head: decodeSlotHead(bytes), load: async () => bytes })
+    const read = async (target: Uint8Array, position: number) => {
+      const part = bytes.subarray(position, position + target.length)
+      target.set(part)
+      return part.length
+    }
+    slots.push({ name: `${i}`, head: decodeSlotHead(bytes), file: { read }, bytes: bytes.length })
   }
   return slots
 }
 
-async function replay(files: readonly Uint8Array[], firstLsn = 1): Promise<number[]> {
+async function replay(
+  files: readonly Uint8Array[],
+  firstLsn = 1,
+  windowBytes = 300,
+): Promise<number[]> {
   const frames: ReadFrame[] = []
   const cursor = {
     generation: GENERATION,
@@ -90,7 +99,12 @@ async function replay(files: readonly Uint8Array[], firstLsn = 1): Promise<numbe
     sequence: 0,
     position: SLOT_HEAD_BYTES,
   }
-  const { nextLsn } = await replayJournal(slotsOf(files), cursor, (each) => frames.push(each))
+  const { nextLsn } = await replayJournal(
+    slotsOf(files),
+    cursor,
+    (each) => frames.push(each),
+    windowBytes,
+  )
   assert.equal(nextLsn, firstLsn + frames.length)
   return frames.map((each) => each.lsn)
 }
@@ -173,9 +187,11 @@ test('each file from the cursor on is read once, those before it not at all', as
   const loads = files.map(() => 0)
   const slots = slotsOf(files).map((slot, i) => ({
     ...slot,
-    load: () => {
-      loads[i]!++
-      return slot.load()
+    file: {
+      read: (target: Uint8Array, position: number) => {
+        loads[i]!++
+        return slot.file.read(target, position)
+      },
     },
   }))
   // The fourth is missing, so that the fifth is beyond what can be reached.
@@ -190,7 +206,7 @@ test('each file from the cursor on is read once, those before it not at all', as
     position: SLOT_HEAD_BYTES,
   }
   await assert.rejects(
-    replayJournal(slots, cursor, () => {}),
+    replayJournal(slots, cursor, () => {}, 4096),
     /follows a missing or corrupt frame/,
   )
   assert.deepEqual(loads, [0, 1, 1, 0, 1])
@@ -243,6 +259,19 @@ test('epochs and offsets stay themselves through a frame', async () => {
     sequence: 1,
     position: SLOT_HEAD_BYTES,
   }
-  await replayJournal(slotsOf([file]), cursor, (each) => seen.push(...each.records))
+  await replayJournal(slotsOf([file]), cursor, (each) => seen.push(...each.records), 4096)
   assert.deepEqual(seen, [{ record, place: undefined }])
+})
+
+test('frames and damage are found wherever a read ends', async () => {
+  const whole = journal([DATA, DATA])
+  const [damaged] = journal([[100, 100, 100]])
+  // The second frame has a plausible head, but only the third proves the damage.
+  for (const at of [0, frame(1, 0, new Uint8Array(100)).bytes.length]) {
+    damaged![SLOT_HEAD_BYTES + at + FRAME_HEAD_BYTES + 5]! ^= 1
+  }
+  for (let windowBytes = FRAME_HEAD_BYTES; windowBytes < 600; windowBytes++) {
+    assert.deepEqual(await replay(whole, 1, windowBytes), [1, 2, 3, 4, 5, 6])
+    await assert.rejects(replay([damaged!], 1, windowBytes), /frame 3 follows/)
+  }
 })

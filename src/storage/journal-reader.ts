@@ -4,6 +4,7 @@
 import { crc32c } from '../base/crc32c.ts'
 import { ByteReader, FormatError } from './byte-io.ts'
 import type { JournalCursor } from './checkpoint.ts'
+import { FileWindow, type SizedFile } from './file-window.ts'
 import {
   decodeFrameHead,
   FRAME_HEAD_BYTES,
@@ -18,12 +19,10 @@ import {
 import { decodeRecord, type JournalRecord } from './journal-record.ts'
 import type { JournalPlace } from './piece.ts'
 
-export interface ReadableSlot {
+export interface ReadableSlot extends SizedFile {
   readonly name: string
   /** Undefined where it can't be read. A file that was never used is not given at all. */
   readonly head: SlotHead | undefined
-  /** The whole file. The bytes are valid until the next file is loaded. */
-  load(): Promise<Uint8Array>
 }
 
 export interface ReadRecord {
@@ -42,11 +41,12 @@ export interface ReadFrame {
   readonly records: readonly ReadRecord[]
 }
 
-/** The whole frame at `at`, its records decoded and every blob checked; undefined when it is not whole. */
+/** The frame at `at`, decoded and with every blob checked; undefined if it is not whole. `bytes` start at `origin` of the file. */
 export function readFrameAt(
   bytes: Uint8Array,
   at: number,
   sequence: number,
+  origin = 0,
 ): { readonly head: FrameHead; readonly frame: ReadFrame } | undefined {
   const head = wholeFrameHead(bytes, at)
   if (head === undefined) return undefined
@@ -63,14 +63,14 @@ export function readFrameAt(
     }
     if (position + record.bytes > dataEnd) return undefined
     if (crc32c(bytes.subarray(position, position + record.bytes)) !== record.crc) return undefined
-    const place = { sequence, position, bytes: record.bytes, crc: record.crc }
+    const place = { sequence, position: origin + position, bytes: record.bytes, crc: record.crc }
     records.push({ record, place })
     position += record.bytes
   }
-  const nextPosition = at + frameBytes(head.metaBytes, head.dataBytes)
+  const nextPosition = origin + at + frameBytes(head.metaBytes, head.dataBytes)
   return {
     head,
-    frame: { lsn: head.lsn, crc: head.crc, sequence, position: at, nextPosition, records },
+    frame: { lsn: head.lsn, crc: head.crc, sequence, position: origin + at, nextPosition, records },
   }
 }
 
@@ -79,6 +79,7 @@ export async function replayJournal(
   slots: readonly ReadableSlot[],
   cursor: JournalCursor,
   onFrame: (frame: ReadFrame) => void,
+  windowBytes: number,
 ): Promise<{ readonly nextLsn: number; readonly last: ReadFrame | undefined }> {
   const bySequence = new Map<number, ReadableSlot>()
   for (const slot of slots) {
@@ -88,8 +89,10 @@ export async function replayJournal(
   }
   let { sequence, position, nextLsn, previousCrc } = cursor
   let last: ReadFrame | undefined
-  let bytes = await bySequence.get(sequence)?.load()
+  const window = new FileWindow(windowBytes)
   for (;;) {
+    const slot = bySequence.get(sequence)
+    const bytes = slot && (await frameBytesAt(window, slot, position))
     const found = nextFrame(bytes, position, sequence, { cursor, nextLsn, previousCrc })
     if (found !== undefined) {
       onFrame(found)
@@ -99,23 +102,20 @@ export async function replayJournal(
       previousCrc = found.crc
       continue
     }
-    checkNothingAfter(bytes, position, { cursor, nextLsn, name: bySequence.get(sequence)?.name })
-    const following = bySequence.get(sequence + 1)
-    if (following === undefined) break
-    bytes = await following.load()
+    if (slot !== undefined) await checkNothingAfter(window, slot, position, { cursor, nextLsn })
+    if (!bySequence.has(sequence + 1)) break
     sequence++
     position = SLOT_HEAD_BYTES
   }
   for (const [later, slot] of bySequence) {
     if (later <= sequence) continue
-    checkNothingAfter(await slot.load(), SLOT_HEAD_BYTES, { cursor, nextLsn, name: slot.name })
+    await checkNothingAfter(window, slot, SLOT_HEAD_BYTES, { cursor, nextLsn })
   }
   for (const slot of slots) {
     if (slot.head !== undefined) continue
     // Head and first frame share a sector, so that a torn write leaves both or neither: a whole frame behind a bad head
     // was synced with it.
-    const expected = { cursor, nextLsn: nextLsn - 1, name: slot.name }
-    checkNothingAfter(await slot.load(), SLOT_HEAD_BYTES, expected)
+    await checkNothingAfter(window, slot, SLOT_HEAD_BYTES, { cursor, nextLsn: nextLsn - 1 })
   }
   return { nextLsn, last }
 }
@@ -125,6 +125,16 @@ interface Expected {
   readonly nextLsn: number
 }
 
+/** The bytes from `position` on, as far as the frame head there claims, if there is one. */
+async function frameBytesAt(
+  window: FileWindow,
+  slot: ReadableSlot,
+  position: number,
+): Promise<Uint8Array | undefined> {
+  const head = decodeFrameHead(await window.at(slot, position, FRAME_HEAD_BYTES), 0)
+  return head && (await window.at(slot, position, frameBytes(head.metaBytes, head.dataBytes)))
+}
+
 function nextFrame(
   bytes: Uint8Array | undefined,
   position: number,
@@ -132,7 +142,7 @@ function nextFrame(
   expected: Expected & { readonly previousCrc: number },
 ): ReadFrame | undefined {
   if (bytes === undefined) return undefined
-  const found = readFrameAt(bytes, position, sequence)
+  const found = readFrameAt(bytes, 0, sequence, position)
   if (found === undefined || found.head.lsn !== expected.nextLsn) return undefined
   if (!sameGeneration(found.head.generation, expected.cursor.generation)) return undefined
   if (found.head.previousCrc !== expected.previousCrc) {
@@ -142,35 +152,50 @@ function nextFrame(
 }
 
 /** A frame of this generation above the expected LSN proves that the expected one was once synced. */
-function checkNothingAfter(
-  bytes: Uint8Array | undefined,
+async function checkNothingAfter(
+  window: FileWindow,
+  slot: ReadableSlot,
   from: number,
-  expected: Expected & { readonly name: string | undefined },
-): void {
-  if (bytes === undefined) return
-  for (const at of magicsIn(bytes, from)) {
-    const head = wholeFrameHead(bytes, at)
-    if (head === undefined || head.lsn <= expected.nextLsn) continue
-    if (!sameGeneration(head.generation, expected.cursor.generation)) continue
-    throw new FormatError(
-      `journal file ${expected.name} is damaged: frame ${head.lsn} follows a missing or corrupt frame`,
-    )
+  expected: Expected,
+): Promise<void> {
+  for (let position = from; ;) {
+    const bytes = await window.at(slot, position, FRAME_HEAD_BYTES)
+    if (bytes.length < FRAME_HEAD_BYTES) return
+    const at = [...magicsIn(bytes)].find((each) => isLater(decodeFrameHead(bytes, each), expected))
+    if (at === undefined) {
+      // A head may lie across the window's end.
+      position += bytes.length - FRAME_HEAD_BYTES + 1
+      continue
+    }
+    const frame = await frameBytesAt(window, slot, position + at)
+    const head = frame && wholeFrameHead(frame, 0)
+    if (head !== undefined) {
+      throw new FormatError(
+        `journal file ${slot.name} is damaged: frame ${head.lsn} follows a missing or corrupt frame`,
+      )
+    }
+    position += at + 1
   }
+}
+
+function isLater(head: FrameHead | undefined, { cursor, nextLsn }: Expected): boolean {
+  if (head === undefined || head.lsn <= nextLsn) return false
+  return sameGeneration(head.generation, cursor.generation)
 }
 
 /** All whole frames of a file, whether they can be reached or not. */
 export function* framesIn(bytes: Uint8Array): Generator<ReadFrame> {
-  for (const at of magicsIn(bytes, 0)) {
+  for (const at of magicsIn(bytes)) {
     const found = readFrameAt(bytes, at, 0)
     if (found !== undefined) yield found.frame
   }
 }
 
-function* magicsIn(bytes: Uint8Array, from: number): Generator<number> {
+function* magicsIn(bytes: Uint8Array): Generator<number> {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const magic = Buffer.alloc(4)
   magic.writeUInt32BE(FRAME_MAGIC)
-  for (let at = buffer.indexOf(magic, from); at >= 0; at = buffer.indexOf(magic, at + 1)) yield at
+  for (let at = buffer.indexOf(magic); at >= 0; at = buffer.indexOf(magic, at + 1)) yield at
 }
 
 /** The head at `at` if it and the meta section pass their CRC. */

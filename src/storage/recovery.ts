@@ -40,6 +40,7 @@ import { JournalDamage, StoreError } from './store.ts'
 
 const SPARES_MIN = 2
 const SECTOR_BYTES = 512
+const READS_PER_FILE = 16
 
 export interface Recovered {
   readonly state: NodeState
@@ -83,7 +84,7 @@ async function recoverWhole(env: StoreEnv, options: StoreOptions): Promise<Recov
   const { state, cursor } = checkpoint
   const found = await refusing(journal, state, () => findSlots(env, journal))
   const neededBefore = state.neededSequences()
-  const { nextLsn, last } = await refusing(journal, state, () => replay(checkpoint, found))
+  const { nextLsn, last } = await refusing(journal, state, () => replay(checkpoint, found, options))
   if (last !== undefined) await rewrite(last, found)
   const needed = state.neededSequences()
   for (const slot of found) {
@@ -166,19 +167,10 @@ async function findSlots(env: StoreEnv, journal: string): Promise<FoundSlot[]> {
 async function replay(
   checkpoint: Checkpoint,
   found: readonly FoundSlot[],
+  { journalFileBytes }: StoreOptions,
 ): Promise<{ readonly nextLsn: number; readonly last: ReadFrame | undefined }> {
   const { state, cursor } = checkpoint
-  // One buffer serves all files: the page faults of a new one cost more than the read.
-  let buffer = new Uint8Array(0)
-  const readAll = async (file: DiskFile, bytes: number): Promise<Uint8Array> => {
-    if (buffer.length < bytes) buffer = new Uint8Array(bytes)
-    return buffer.subarray(0, await file.read(buffer.subarray(0, bytes), 0))
-  }
-  const readable = []
-  for (const { name, file, bytes, head, unused } of found) {
-    if (!unused) readable.push({ name, head, load: () => readAll(file, bytes) })
-  }
-  return replayJournal(readable, cursor, (frame) => {
+  const apply = (frame: ReadFrame): void => {
     for (const { record, place } of frame.records) {
       if (place === undefined || (record.type !== 'append' && record.type !== 'copy')) {
         state.apply(record)
@@ -186,7 +178,9 @@ async function replay(
       }
       state.apply(record, storedPiece(record, place))
     }
-  })
+  }
+  const used = found.filter(({ unused }) => !unused)
+  return replayJournal(used, cursor, apply, Math.ceil(journalFileBytes / READS_PER_FILE))
 }
 
 /** With the file's head where the frame is its first: the two were written together. */
