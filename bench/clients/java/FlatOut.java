@@ -15,10 +15,12 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  * the warm-up, "measured" at the end, and a line of JSON when every record has been acknowledged.
  */
 public final class FlatOut {
+    private static final int VALUES = 1024;
+
     private final String topic;
-    private final int recordBytes;
+    /** Generated in advance: a random letter per byte would limit the producer to about 120 MB/s. */
+    private final byte[][] values;
     private final KafkaProducer<byte[], byte[]> producer;
-    private final SplittableRandom random = new SplittableRandom(1);
     /** Of the current phase. Both phases run the same code, so that nothing is compiled again for the measurement. */
     private volatile Latencies latencies;
     private volatile Exception failure;
@@ -26,7 +28,11 @@ public final class FlatOut {
 
     private FlatOut(String topic, int recordBytes, Properties config) {
         this.topic = topic;
-        this.recordBytes = recordBytes;
+        values = new byte[VALUES][recordBytes];
+        var random = new SplittableRandom(1);
+        for (byte[] value : values) {
+            for (int i = 0; i < value.length; i++) value[i] = (byte) ('A' + random.nextInt(26));
+        }
         producer = new KafkaProducer<>(config, new ByteArraySerializer(), new ByteArraySerializer());
     }
 
@@ -71,10 +77,8 @@ public final class FlatOut {
     }
 
     private void send() {
-        byte[] value = new byte[recordBytes];
-        for (int i = 0; i < value.length; i++) value[i] = (byte) ('A' + random.nextInt(26));
+        byte[] value = values[(int) (sent++ % VALUES)];
         long started = System.nanoTime();
-        sent++;
         producer.send(new ProducerRecord<>(topic, value), (metadata, error) -> {
             if (error != null) failure = error;
             else latencies.add(System.nanoTime() - started);
