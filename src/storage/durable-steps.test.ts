@@ -7,6 +7,7 @@ import { asOffset } from '../base/brand.ts'
 import { FileCache } from './file-cache.ts'
 import { writeFileWhole } from './files.ts'
 import { IndexStore } from './index-store.ts'
+import { STORE_DEFAULTS } from './options.ts'
 import { planParts, SegmentWriter } from './segment-writer.ts'
 import { newPiece, type Piece } from './piece.ts'
 import { summarizeBatches } from '../records/batch-header.ts'
@@ -141,12 +142,12 @@ const SCENARIOS: readonly Scenario[] = [
     prepare: async (world) => {
       const { disk } = world
       await world.do(disk.makeDirectory('/a'))
-      const indexes = new IndexStore(disk, new FileCache(disk, 4), world.env.log)
+      const indexes = new IndexStore(disk, new FileCache(disk, 4), world.env.log, STORE_DEFAULTS)
       const { bytes, memory } = piece()
       const batches = summarizeBatches(memory)
-      const segment = { directory: '/a', base: asOffset(0), intervalBytes: 1 }
+      const segment = { directory: '/a', base: asOffset(0), intervalBytes: 1, bytes }
       indexes.onWritten(segment, 0, batches)
-      return async () => assert.ok(await indexes.seal({ ...segment, bytes }, { scan: false }))
+      return async () => assert.ok(await indexes.seal(segment, { scan: false }))
     },
     steps: [
       `truncate /a/${LOG_FILE}.index`,

@@ -33,6 +33,7 @@ export class FileWork {
   #isRollWanted = false
   #barrierLsn = 0
   #written: Written | undefined
+  #afterExtents: (() => void)[] | undefined
   #cleanup: Cleanup | undefined
   #swap: { readonly base: Offset; readonly done: PromiseWithResolvers<void> } | undefined
 
@@ -62,6 +63,15 @@ export class FileWork {
   extentsJournaled(): void {
     this.#written = undefined
     this.#isRollWanted = false
+    const waiting = this.#afterExtents
+    this.#afterExtents = undefined
+    for (const action of waiting ?? []) action()
+  }
+
+  /** Runs the action once the log's state includes the finished segment writes, which may be at once. */
+  afterExtents(action: () => void): void {
+    if (this.#written === undefined) action()
+    else (this.#afterExtents ??= []).push(action)
   }
 
   /** The active segment is to be closed when the next write to it is journaled. */

@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { asOffset } from '../base/brand.ts'
 import { FileCache } from './file-cache.ts'
 import { IndexStore } from './index-store.ts'
+import { STORE_DEFAULTS } from './options.ts'
 import { testBatch } from './testing/batches.ts'
 import { World } from './testing/world.ts'
 
@@ -12,7 +13,7 @@ test('readers that need the same index at once do not push out all others for ev
   const world = new World()
   const { disk, log } = world.env
   await world.do(disk.makeDirectory('/a'))
-  const indexes = new IndexStore(disk, new FileCache(disk, 8), log)
+  const indexes = new IndexStore(disk, new FileCache(disk, 8), log, STORE_DEFAULTS)
   const segment = async (base: number, batches: number) => {
     const parts = Array.from({ length: batches }, (_, i) =>
       testBatch({ baseOffset: base + i, epoch: 1 }),

@@ -6,6 +6,7 @@ import { asOffset } from '../base/brand.ts'
 import { summarizeBatches, type BatchSummary } from '../records/batch-header.ts'
 import { FileCache } from './file-cache.ts'
 import { IndexStore } from './index-store.ts'
+import { STORE_DEFAULTS } from './options.ts'
 import { testBatch } from './testing/batches.ts'
 import { World } from './testing/world.ts'
 
@@ -22,10 +23,10 @@ async function segmentOf(covered: number, intervalBytes = 1) {
   const file = await world.do(disk.open('/a/00000000000000000000.log', 'create'))
   await world.do(file.write(parts, 0))
   // Keeps no file open, so that every use of one can be seen.
-  const indexes = new IndexStore(disk, new FileCache(disk, 0), log)
+  const indexes = new IndexStore(disk, new FileCache(disk, 0), log, STORE_DEFAULTS)
   const segment = { directory: '/a', base: asOffset(0), intervalBytes }
   const size = parts[0]!.length
-  indexes.onWritten(segment, 0, batches.slice(0, covered))
+  indexes.onWritten({ ...segment, bytes: size * covered }, 0, batches.slice(0, covered))
   const calls = world.disk.calls.length
   const whole = { ...segment, bytes: size * BATCHES }
   return {
@@ -61,7 +62,7 @@ test('an index that batches are added to while it is written is not sealed', asy
   const sealing = indexes.seal({ ...whole, bytes: 3 * size }, { scan: false })
   await world.pass(100)
   assert.equal(world.disk.held, 1)
-  indexes.onWritten(whole, 3 * size, batches.slice(3, 4))
+  indexes.onWritten({ ...whole, bytes: 4 * size }, 3 * size, batches.slice(3, 4))
   world.disk.release()
   assert.equal(await world.do(sealing), false)
 })
@@ -80,12 +81,12 @@ test('what a cut takes away while it is written is not left in the files', async
     lastOffset: asOffset(batch.lastOffset + 10 * (i + 1)),
     maxTimestampMs: 5000 + i,
   }))
-  await world.do(indexes.ensure({ ...whole, bytes: 2 * size }, 'times'))
-  indexes.onWritten(whole, 2 * size, others)
   world.disk.release()
   await world.do(sealing)
   await world.do(cutting)
+  await world.do(indexes.ensure({ ...whole, bytes: 2 * size }, 'times'))
   const bytes = 5 * size
+  indexes.onWritten({ ...whole, bytes }, 2 * size, others)
   assert.equal(await world.do(indexes.seal({ ...whole, bytes }, { scan: false })), true)
   const index = await world.do(indexes.ensure({ ...whole, bytes }, 'times'))
   assert.equal(await world.bytesOf(paths[0]!), index.entries * 8)

@@ -1,39 +1,26 @@
-// The segment indexes that are in memory, and their files. Indexes are caches: they are written when convenient, synced
-// only when sealed or cut, rebuilt by a scan where they are missing or short, and a failure to write one harms nobody.
+// The segment indexes in memory. They are caches: written when convenient, fsynced only when sealed or cut, and completed by a scan of
+// the segment where they are missing or short.
+//
+// Invariant: a cached index describes one version of its segment file. Whatever cuts or replaces the file first drops the index from the
+// cache. A scan that is still running then completes an index that is never saved, and that no later reader gets.
 
 import type { Offset } from '../base/brand.ts'
+import type { Disk } from '../env/disk.ts'
 import type { Logger } from '../env/env.ts'
-import { DiskError, type Disk } from '../env/disk.ts'
 import type { BatchSummary } from '../records/batch-header.ts'
 import { scanBatches } from './batch-scan.ts'
 import type { FileCache } from './file-cache.ts'
-import { isDiskError, unlinkIfThere } from './files.ts'
-import { readIndexFile, trimOffsetIndex } from './index-files.ts'
+import { IndexFiles } from './index-files.ts'
+import type { StoreOptions } from './options.ts'
 import { segmentFile } from './segment-files.ts'
-import { OFFSET_ENTRY_BYTES, SegmentIndex, TIME_ENTRY_BYTES } from './segment-index.ts'
+import { SegmentIndex } from './segment-index.ts'
 import { StoreError } from './store.ts'
 
-/** All indexes in memory together; about 32 bytes each. */
-const ENTRIES_MAX = 512 * 1024
-/** So many entries of an active segment wait in memory before they are written. */
-const PENDING_ENTRIES = 512
-/** Or entries for so many bytes, which the first read after a crash has to scan. */
-const PENDING_BYTES = 32 * 1024 * 1024
+type IndexLimits = Pick<StoreOptions, 'indexEntriesMax' | 'indexSaveBytes'>
 
-interface Loaded {
-  index: SegmentIndex
-  /** Set while an index without time entries is being replaced. */
-  rebuilding?: Promise<void> | undefined
-  readonly directory: string
-  /** How many entries of it are in the sum of all. */
-  counted: number
-  /** What the files hold above the written entries was removed. */
-  trimmed: boolean
-  /** How often the index was cut or replaced. */
-  cuts: number
-  /** The last operation on the files; the next waits for it. */
-  files: Promise<unknown>
-}
+/** So many entries of an active segment wait in memory before they are saved. */
+const PENDING_ENTRIES = 512
+const MISMATCH = 'an index does not match its segment and is rebuilt'
 
 export interface IndexedSegment {
   readonly directory: string
@@ -42,273 +29,232 @@ export interface IndexedSegment {
   readonly intervalBytes: number
 }
 
+interface Cached {
+  /** Of the segment file. */
+  readonly path: string
+  readonly directory: string
+  /** It was evicted while its segment was active. It keeps only unsaved entries, and serves no reads. */
+  readonly isWriteOnly: boolean
+  index: SegmentIndex
+  /** Its share of the limit. */
+  counted: number
+  /** The end of the last write to the segment; undefined before the first, and after the seal. */
+  writtenTo?: number | undefined
+  loading?: Promise<void>
+  rebuilding?: Promise<void> | undefined
+  isCatchingUp?: boolean
+}
+
 export class IndexStore {
-  readonly #disk: Disk
-  readonly #files: FileCache
+  readonly #segments: FileCache
+  readonly #files: IndexFiles
   readonly #log: Logger
-  /** By path of the segment, least recently used first. */
-  readonly #loaded = new Map<string, Loaded>()
+  readonly #limits: IndexLimits
+  /** By path, least recently read first. */
+  readonly #cache = new Map<string, Cached>()
   #entries = 0
 
-  constructor(disk: Disk, files: FileCache, log: Logger) {
-    this.#disk = disk
-    this.#files = files
+  constructor(disk: Disk, files: FileCache, log: Logger, limits: IndexLimits) {
+    this.#segments = files
+    this.#files = new IndexFiles(disk, files, log)
     this.#log = log
+    this.#limits = limits
   }
 
-  /** Batches were written one after the other from `position` of the segment. */
-  onWritten(
-    segment: Omit<IndexedSegment, 'bytes'>,
-    position: number,
-    batches: readonly BatchSummary[],
-  ): void {
-    const path = segmentFile(segment.directory, segment.base, 'log')
-    if (position === 0) {
-      this.#forget(path)
-      this.#remember(path, {
-        index: new SegmentIndex(segment.base, segment.intervalBytes),
-        directory: segment.directory,
-        counted: 0,
-        trimmed: false,
-        cuts: 0,
-        files: Promise.resolve(),
-      })
+  /** The batches fill the segment from `position` to its end. True if the index lags behind, and it is time for `catchUp`. */
+  onWritten(segment: IndexedSegment, position: number, batches: readonly BatchSummary[]): boolean {
+    const { indexSaveBytes } = this.#limits
+    const cached = position === 0 ? this.#add(segment) : this.#cache.get(pathOf(segment))
+    if (cached !== undefined) cached.writtenTo = segment.bytes
+    if (cached?.index.coveredTo !== position) {
+      return Math.floor(position / indexSaveBytes) < Math.floor(segment.bytes / indexSaveBytes)
     }
-    const loaded = this.#loaded.get(path)
-    // An index that a scan has yet to catch up is left to the scan.
-    if (loaded === undefined || loaded.index.coveredTo !== position) return
-    let at = position
-    for (const batch of batches) {
-      loaded.index.add(batch, at)
-      at += batch.bytes
+    const { index } = cached
+    for (const batch of batches) index.add(batch, index.coveredTo)
+    this.#count(cached)
+    if (index.pendingEntries >= PENDING_ENTRIES || index.pendingBytes >= indexSaveBytes) {
+      void this.#save(cached)
     }
-    this.#count(path, loaded)
-    const { entries, writtenOffsets, pendingBytes } = loaded.index
-    if (entries - writtenOffsets >= PENDING_ENTRIES || pendingBytes >= PENDING_BYTES) {
-      void this.#persist(loaded)
-    }
+    return false
   }
 
-  /**
-   * The segment takes no more batches for now: its index files are made whole and durable; `scan` says whether what is
-   * missing may be read from the segment. False when they could not be.
-   */
-  async seal(segment: IndexedSegment, options: { readonly scan: boolean }): Promise<boolean> {
-    const { directory, base } = segment
-    if (options.scan) await this.ensure(segment, 'times')
-    const loaded = this.#loaded.get(segmentFile(directory, base, 'log'))
-    if (loaded === undefined || loaded.index.coveredTo !== segment.bytes) return false
-    loaded.index.seal()
-    await this.#persist(loaded)
-    const { index } = loaded
-    if (!index.hasTimes || index.coveredTo !== segment.bytes || !loaded.trimmed) return false
-    if (index.writtenOffsets < index.entries || index.writtenTimes < index.timeEntries) return false
+  /** Scans an active segment until its index has reached the writes, which keep it current from then on. */
+  async catchUp(segment: IndexedSegment): Promise<void> {
+    const cached = this.#readable(segment)
+    if (cached.isCatchingUp === true) return
+    cached.isCatchingUp = true
+    cached.writtenTo = segment.bytes
     try {
-      for (const kind of ['index', 'timeindex'] as const) {
-        await this.#files.use(segmentFile(directory, base, kind), (file) => file.sync())
+      while (this.#isCurrent(cached) && cached.index.coveredTo < (cached.writtenTo ?? 0)) {
+        await this.ensure({ ...segment, bytes: cached.writtenTo }, 'offsets')
       }
-      await this.#disk.syncDirectory(directory)
-      return true
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error
-      this.#log.debug('an index file could not be synced to disk', {
-        directory,
-        base,
-        why: error.code,
-      })
-      return false
+    } finally {
+      cached.isCatchingUp = false
     }
+    await this.#save(cached)
   }
 
-  /** The index, covering at least what the segment held at the call. */
+  /** Makes the index files complete and durable; false if they could not be. `scan` allows it to read missing entries from the segment. */
+  async seal(segment: IndexedSegment, options: { readonly scan: boolean }): Promise<boolean> {
+    const path = pathOf(segment)
+    const isComplete = (index: SegmentIndex | undefined): boolean =>
+      index?.coveredTo === segment.bytes && index.hasTimes
+    if (options.scan && !isComplete(this.#cache.get(path)?.index)) {
+      await this.ensure(segment, 'times')
+    }
+    const cached = this.#cache.get(path)
+    if (cached?.index.coveredTo !== segment.bytes) return false
+    cached.writtenTo = undefined
+    cached.index.seal()
+    const { index, directory } = cached
+    const isSaved = await this.#files.save(directory, index)
+    if (cached.isWriteOnly && this.#isCurrent(cached)) this.#drop(path)
+    return isSaved && isComplete(index) && this.#files.sync(directory, segment.base)
+  }
+
+  /** The index, covering what the segment holds at the call. It may cover less if the segment is cut or replaced meanwhile. */
   async ensure(segment: IndexedSegment, needed: 'offsets' | 'times'): Promise<SegmentIndex> {
-    const path = segmentFile(segment.directory, segment.base, 'log')
-    let loaded = this.#loaded.get(path)
-    if (loaded === undefined) loaded = await this.#load(path, segment)
-    else this.#touch(path, loaded)
-    while (needed === 'times' && !loaded.index.hasTimes) {
-      await (loaded.rebuilding ??= this.#rebuild(path, segment, loaded))
-    }
-    const { index } = loaded
-    if (index.coveredTo >= segment.bytes) return index
-    const from = index.coveredTo
+    const cached = this.#readable(segment)
     try {
-      await this.#catchUp(path, segment, index)
-      this.#count(path, loaded)
-      return index
+      await cached.loading
+      if (needed === 'times' && !cached.index.hasTimes) {
+        await (cached.rebuilding ??= this.#rebuild(cached, segment))
+      }
+      return await this.#complete(cached, segment)
     } catch (error) {
-      if (!(error instanceof StoreError) || from === 0) throw error
+      if (this.#isCurrent(cached) || !(error instanceof StoreError)) throw error
+      // The scan may have been another reader's, up to an end that is gone. This reader finds any real damage itself.
+      return emptyIndex(segment)
     }
-    // The place that the file named to go on from was none: only the segment itself decides whether it is damaged.
-    await this.distrust(segment.directory, segment.base)
-    return this.ensure(segment, needed)
   }
 
-  /** Reads go on using the old index until the new one is complete. */
-  async #rebuild(path: string, segment: IndexedSegment, loaded: Loaded): Promise<void> {
-    const { cuts } = loaded
-    const index = new SegmentIndex(segment.base, segment.intervalBytes)
-    await this.#catchUp(path, segment, index).finally(() => (loaded.rebuilding = undefined))
-    if (loaded.cuts !== cuts) return
-    loaded.index = index
-    await this.#rewrite(path, loaded)
+  /** Durably removes the entries from file position `bytes` on, and then cuts the segment. Reads that need the index wait for both. */
+  cut(directory: string, base: Offset, bytes: number): Promise<void> {
+    this.#drop(pathOf({ directory, base }))
+    return this.#files.cut(directory, base, bytes)
   }
 
-  async #catchUp(path: string, segment: IndexedSegment, index: SegmentIndex): Promise<void> {
-    await this.#files.use(path, (file) =>
-      scanBatches(
-        file,
-        { from: index.scanStart, end: segment.bytes, base: segment.base },
-        (batch, position) => {
-          if (index.coveredTo === position) index.add(batch, position)
-          return true
-        },
-      ),
-    )
-  }
-
-  /** Durably removes the entries from file position `bytes` on. */
-  async cut(directory: string, base: Offset, bytes: number): Promise<void> {
-    const path = segmentFile(directory, base, 'log')
-    const loaded = this.#loaded.get(path)
-    const trim = () => trimOffsetIndex(this.#disk, directory, base, bytes)
-    if (loaded === undefined) return this.#unlinkFiles(directory, base).then(trim)
-    loaded.index.cut(bytes)
-    const trimming = loaded.files.then(trim)
-    loaded.files = Promise.allSettled([trimming])
-    await Promise.all([trimming, this.#rewrite(path, loaded)])
-  }
-
-  /** Entries that were written, or are being written, are no longer the index's. */
-  #rewrite(path: string, loaded: Loaded): Promise<void> {
-    this.#count(path, loaded)
-    loaded.trimmed = false
-    loaded.cuts++
-    return this.#persist(loaded)
-  }
-
-  /** The segment goes: its index files too. */
-  async remove(directory: string, base: Offset): Promise<void> {
-    const path = segmentFile(directory, base, 'log')
-    const loaded = this.#loaded.get(path)
-    this.#forget(path)
-    await loaded?.files
-    await this.#unlinkFiles(directory, base)
+  /** For a segment that is deleted or replaced. */
+  remove(directory: string, base: Offset): Promise<void> {
+    this.#drop(pathOf({ directory, base }))
+    return this.#files.remove(directory, base)
   }
 
   /** The index turned out to be wrong: the next use scans the segment. */
-  async distrust(directory: string, base: Offset): Promise<void> {
-    this.#log.warn('an index does not match its segment and is rebuilt', { directory, base })
-    await this.remove(directory, base)
+  distrust(directory: string, base: Offset): Promise<void> {
+    this.#log.warn(MISMATCH, { directory, base })
+    return this.remove(directory, base)
   }
 
-  async #load(path: string, segment: IndexedSegment): Promise<Loaded> {
-    const { directory, base } = segment
-    const offsets = await readIndexFile(this.#disk, segmentFile(directory, base, 'index'))
-    const times = await readIndexFile(this.#disk, segmentFile(directory, base, 'timeindex'))
-    const existing = this.#loaded.get(path)
-    if (existing !== undefined) return existing
-    const index = new SegmentIndex(base, segment.intervalBytes)
-    index.load(offsets, times, segment.bytes)
-    const loaded: Loaded = {
-      index,
+  /** It is in the cache before its files are read, so that a cut also drops an index that is still loading. */
+  #readable(segment: IndexedSegment): Cached {
+    const known = this.#cache.get(pathOf(segment))
+    if (known !== undefined && !known.isWriteOnly) {
+      this.#cache.delete(known.path)
+      this.#cache.set(known.path, known)
+      return known
+    }
+    const cached = this.#add(segment)
+    cached.loading = this.#files.load(segment.directory, cached.index, segment.bytes).then(
+      () => this.#count(cached),
+      (error: unknown) => {
+        if (this.#isCurrent(cached)) this.#drop(cached.path)
+        throw error
+      },
+    )
+    return cached
+  }
+
+  async #complete(cached: Cached, segment: IndexedSegment): Promise<SegmentIndex> {
+    const { index } = cached
+    const from = index.coveredTo
+    if (from >= segment.bytes) return index
+    try {
+      await this.#scan(segment, index).finally(() => this.#count(cached))
+      return index
+    } catch (error) {
+      if (!(error instanceof StoreError) || from === 0 || !this.#isCurrent(cached)) throw error
+    }
+    // The index file named a position without such a batch. Only a scan from the start can tell whether the segment is damaged.
+    if (cached.index === index) {
+      const { directory, base } = segment
+      this.#log.warn(MISMATCH, { directory, base })
+      cached.index = emptyIndex(segment)
+      await this.#files.remove(directory, base)
+    }
+    return this.#complete(cached, segment)
+  }
+
+  /** Reads go on using the old index until the new one is complete. */
+  async #rebuild(cached: Cached, segment: IndexedSegment): Promise<void> {
+    const index = emptyIndex(segment)
+    await this.#scan(segment, index).finally(() => (cached.rebuilding = undefined))
+    cached.index = index
+    this.#count(cached)
+    await this.#save(cached)
+  }
+
+  /** Several scans may extend one index at once. */
+  #scan(segment: IndexedSegment, index: SegmentIndex): Promise<void> {
+    const range = { from: index.scanStart, end: segment.bytes, base: segment.base }
+    return this.#segments.use(pathOf(segment), (file) =>
+      scanBatches(file, range, (batch, position) => {
+        if (index.coveredTo === position) index.add(batch, position)
+        return true
+      }),
+    )
+  }
+
+  async #save(cached: Cached): Promise<void> {
+    if (!this.#isCurrent(cached)) return
+    await this.#files.save(cached.directory, cached.index)
+    if (cached.isWriteOnly) cached.index.forgetSaved()
+  }
+
+  #isCurrent(cached: Cached): boolean {
+    return this.#cache.get(cached.path) === cached
+  }
+
+  #add(segment: IndexedSegment): Cached {
+    const [path, index] = [pathOf(segment), emptyIndex(segment)]
+    const cached = { path, directory: segment.directory, isWriteOnly: false, index, counted: 0 }
+    this.#drop(path)
+    this.#cache.set(path, cached)
+    return cached
+  }
+
+  #count(cached: Cached): void {
+    if (cached.isWriteOnly || !this.#isCurrent(cached)) return
+    this.#entries += cached.index.entries - cached.counted
+    cached.counted = cached.index.entries
+    for (const oldest of this.#cache.values()) {
+      if (this.#entries <= this.#limits.indexEntriesMax) return
+      if (oldest !== cached && !oldest.isWriteOnly) this.#evict(oldest)
+    }
+  }
+
+  /** An active segment's index files keep growing, or everything written from now on would have to be scanned. */
+  #evict({ path, directory, index, writtenTo }: Cached): void {
+    this.#drop(path)
+    if (index.coveredTo !== writtenTo) return
+    // A reader may still use the complete index.
+    this.#cache.set(path, {
+      path,
       directory,
+      isWriteOnly: true,
+      index: index.unsaved(),
       counted: 0,
-      trimmed: false,
-      cuts: 0,
-      files: Promise.resolve(),
-    }
-    this.#remember(path, loaded)
-    return loaded
+    })
   }
 
-  async #persist(loaded: Loaded): Promise<void> {
-    loaded.files = loaded.files.then(() => this.#write(loaded))
-    await loaded.files
-  }
-
-  async #write(loaded: Loaded): Promise<void> {
-    const { index, directory } = loaded
-    if (this.#loaded.get(segmentFile(directory, index.base, 'log')) !== loaded) return
-    const offsets = { bytes: index.pendingOffsets(), at: index.writtenOffsets * OFFSET_ENTRY_BYTES }
-    const times = { bytes: index.pendingTimes(), at: index.writtenTimes * TIME_ENTRY_BYTES }
-    const entries = index.entries
-    const timeEntries = index.timeEntries
-    const trim = !loaded.trimmed
-    const { cuts } = loaded
-    try {
-      await this.#writeFile(segmentFile(directory, index.base, 'index'), offsets, trim)
-      await this.#writeFile(segmentFile(directory, index.base, 'timeindex'), times, trim)
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error
-      this.#log.debug('an index file could not be written', {
-        directory,
-        base: index.base,
-        why: error.code,
-      })
-      return
-    }
-    // Of what was written some is wrong by now, and others may be in its place: the write that follows the cut begins below it.
-    if (loaded.cuts !== cuts) return
-    loaded.trimmed = true
-    index.writtenOffsets = entries
-    index.writtenTimes = timeEntries
-  }
-
-  async #writeFile(
-    path: string,
-    part: { readonly bytes: Uint8Array; readonly at: number },
-    trim: boolean,
-  ): Promise<void> {
-    if (part.bytes.length === 0 && !trim) return
-    const write = async (file: {
-      truncate(bytes: number): Promise<void>
-      write(chunks: readonly Uint8Array[], position: number): Promise<void>
-    }): Promise<void> => {
-      if (trim) await file.truncate(part.at)
-      if (part.bytes.length > 0) await file.write([part.bytes], part.at)
-    }
-    try {
-      await this.#files.use(path, write)
-    } catch (error) {
-      if (!isDiskError(error, 'ENOENT')) throw error
-      await this.#files.create(path, write)
-    }
-  }
-
-  async #unlinkFiles(directory: string, base: Offset): Promise<void> {
-    for (const kind of ['index', 'timeindex'] as const) {
-      const path = segmentFile(directory, base, kind)
-      await this.#files.forget(path)
-      await unlinkIfThere(this.#disk, path)
-    }
-  }
-
-  #remember(path: string, loaded: Loaded): void {
-    this.#loaded.set(path, loaded)
-    this.#count(path, loaded)
-    for (const [oldest] of this.#loaded) {
-      if (this.#entries <= ENTRIES_MAX || oldest === path) return
-      this.#forget(oldest)
-    }
-  }
-
-  /** Several may bring an index up to date at once, and it may be forgotten meanwhile: each entry counts once, while it is here. */
-  #count(path: string, loaded: Loaded): void {
-    if (this.#loaded.get(path) !== loaded) return
-    this.#entries += loaded.index.entries - loaded.counted
-    loaded.counted = loaded.index.entries
-  }
-
-  #touch(path: string, loaded: Loaded): void {
-    this.#loaded.delete(path)
-    this.#loaded.set(path, loaded)
-  }
-
-  #forget(path: string): void {
-    const loaded = this.#loaded.get(path)
-    if (loaded === undefined) return
-    this.#loaded.delete(path)
-    this.#entries -= loaded.counted
+  #drop(path: string): void {
+    this.#entries -= this.#cache.get(path)?.counted ?? 0
+    this.#cache.delete(path)
   }
 }
+
+const pathOf = ({ directory, base }: Pick<IndexedSegment, 'directory' | 'base'>): string =>
+  segmentFile(directory, base, 'log')
+
+const emptyIndex = ({ base, intervalBytes }: IndexedSegment): SegmentIndex =>
+  new SegmentIndex(base, intervalBytes)

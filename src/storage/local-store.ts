@@ -114,7 +114,7 @@ export class LocalStore implements Store {
     this.#slots = recovered.slots
     this.#writer = new JournalWriter(this.#slots, host, recovered, journalMetrics(options, clock))
     this.#files = new FileCache(disk, options.maxOpenFiles)
-    this.#indexes = new IndexStore(disk, this.#files, env.log)
+    this.#indexes = new IndexStore(disk, this.#files, env.log, options)
     this.#segments = new SegmentWriter(disk, this.#files, this.#logsDirectory)
     this.#cache = new TailCache(options.tailCacheBytes)
     this.#rewrites = new Rewrites(disk, (bytes) => this.#space.admitRewrite(bytes, 'compaction'))

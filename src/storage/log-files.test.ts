@@ -8,6 +8,7 @@ import { summarizeBatches } from '../records/batch-header.ts'
 import { FileCache } from './file-cache.ts'
 import { TxnIndexFiles } from './txnindex-files.ts'
 import { IndexStore } from './index-store.ts'
+import { STORE_DEFAULTS } from './options.ts'
 import { Log } from './log.ts'
 import { LogFiles } from './log-files.ts'
 import { LogReads } from './log-reads.ts'
@@ -28,7 +29,7 @@ async function oneSegment(world: World) {
   const path = '/logs/a'
   await world.do(disk.makeDirectory(path))
   const files = new FileCache(disk, 4)
-  const indexes = new IndexStore(disk, files, logger)
+  const indexes = new IndexStore(disk, files, logger, STORE_DEFAULTS)
   const reader = new SegmentReader(files, indexes)
   const batch = testBatch({ baseOffset: 0, epoch: 1 })
   const state = new LogState({
@@ -50,7 +51,7 @@ async function oneSegment(world: World) {
   state.segments.push(segment)
   const intervalBytes = SMALL_LOG.indexIntervalBytes
   indexes.onWritten(
-    { directory: path, base: asOffset(0), intervalBytes },
+    { directory: path, base: asOffset(0), intervalBytes, bytes: batch.length },
     0,
     summarizeBatches(batch),
   )

@@ -200,11 +200,10 @@ export class LogFiles {
       const batches = []
       for (const data of adjoined(part.pieces))
         for (const batch of summarizeBatches(data)) batches.push(batch)
-      this.#indexes.onWritten(
-        { directory: log.path, base: part.segment, intervalBytes: log.config.indexIntervalBytes },
-        part.position,
-        batches,
-      )
+      const segment = indexed(log, { baseOffset: part.segment, bytes: part.position + part.bytes })
+      if (this.#indexes.onWritten(segment, part.position, batches)) {
+        void this.#run(() => this.#indexing(segment, () => this.#indexes.catchUp(segment)))
+      }
     }
     this.#sealRolled(log, parts)
     return parts.map(extentOf)
@@ -229,25 +228,26 @@ export class LogFiles {
   ): Promise<void> {
     const { truncations } = log
     const { base, bytes, scan } = seal
-    const intervalBytes = log.config.indexIntervalBytes
-    const wanted = { directory: log.path, base, bytes, intervalBytes }
-    const sealed = await this.#sealed(wanted, scan)
-    const segment = log.state.segments.find((s) => s.baseOffset === base)
-    if (!sealed || segment === undefined || segment.bytes !== bytes) return
-    if (truncations === log.truncations) segment.indexed = true
+    const wanted = indexed(log, { baseOffset: base, bytes })
+    await this.#indexing(wanted, async () => {
+      if (!(await this.#indexes.seal(wanted, { scan }))) return
+      // A seal can be faster than the journal, and the log's state knows the segment's end only from its last extent.
+      log.files.afterExtents(() => {
+        const segment = log.state.segments.find((s) => s.baseOffset === base)
+        if (segment === undefined || segment.bytes !== bytes) return
+        if (truncations === log.truncations) segment.indexed = true
+      })
+    })
   }
 
-  /** The segment may be cut or gone before a scan is through; then it needs no seal. */
-  async #sealed(segment: IndexedSegment, scan: boolean): Promise<boolean> {
+  /** Background work on an index may fail, also because the segment is deleted meanwhile. Reads then scan the segment. */
+  async #indexing({ directory, base }: IndexedSegment, work: () => Promise<void>): Promise<void> {
     try {
-      return await this.#indexes.seal(segment, { scan })
+      await work()
     } catch (error) {
       if (!(error instanceof StoreError) && !(error instanceof DiskError)) throw error
-      this.#logger.debug('the index file of a closed segment could not be finalized', {
-        directory: segment.directory,
-        base: segment.base,
-      })
-      return false
+      const level = isDiskError(error, 'ENOENT') ? 'debug' : 'warn'
+      this.#logger[level]('a segment could not be indexed', { directory, base, why: error.message })
     }
   }
 
@@ -264,13 +264,8 @@ export class LogFiles {
     }
     const segment = log.state.segments.find((s) => s.baseOffset === cut)
     if (segment === undefined) return
-    const { bytes, baseOffset } = segment
-    const path = segmentFile(log.path, baseOffset, 'log')
     try {
-      await this.#indexes.cut(log.path, baseOffset, bytes)
-      await this.#files.use(path, (file) => file.truncate(bytes))
-      // A scan may have indexed the old bytes again meanwhile.
-      await this.#indexes.cut(log.path, baseOffset, bytes)
+      await this.#indexes.cut(log.path, segment.baseOffset, segment.bytes)
     } catch (error) {
       if (!isDiskError(error, 'ENOENT')) throw error
       // What is missing is known as damage, and need not be cut.

@@ -284,7 +284,10 @@ export class LogReads {
   }
 }
 
-export function indexed(log: Log, segment: SegmentState): IndexedSegment {
+export function indexed(
+  log: Log,
+  segment: Pick<SegmentState, 'baseOffset' | 'bytes'>,
+): IndexedSegment {
   return {
     directory: log.path,
     base: segment.baseOffset,

@@ -82,6 +82,7 @@ async function matchLog(env: StoreEnv, path: string, log: LogState): Promise<Seg
       segment.writtenMs = await disk.modifiedMs(`${path}/${name}`)
     }
     if (bytes < segment.bytes) {
+      await trimOffsetIndex(disk, path, segment.baseOffset, bytes)
       damage.push(...(await shortened(disk, path, log, segment)))
     }
     if (bytes > segment.bytes) await cut(disk, path, segment.baseOffset, segment.bytes)

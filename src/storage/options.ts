@@ -37,6 +37,10 @@ export interface StoreOptions {
   /** A reader that goes through a segment in steps of this size or more finds its next step read already. */
   readonly readAheadBytesMin: number
   readonly maxOpenFiles: number
+  /** Of all segment indexes that serve reads. An entry takes about 32 bytes. */
+  readonly indexEntriesMax: number
+  /** An active segment's index is saved after so many bytes at the latest. The first read after a crash scans those bytes. */
+  readonly indexSaveBytes: number
   /** The reserve that producers must leave free, at most a quarter of the file system (see `space.ts`). */
   readonly freeBytesMin: number
   /** By the name of the log's folder, `<directory>.<incarnation>`. */
@@ -74,6 +78,8 @@ export const STORE_DEFAULTS: Omit<StoreOptions, 'directory'> = {
   tailCacheBytes: 32 * MIB,
   readAheadBytesMin: 64 * KIB,
   maxOpenFiles: 2048,
+  indexEntriesMax: 512 * 1024,
+  indexSaveBytes: 32 * MIB,
   freeBytesMin: 256 * MIB,
   priorityOf: () => 'records',
   probeMs: 1000,

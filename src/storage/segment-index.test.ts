@@ -62,31 +62,32 @@ test('a scan from where the index points misses nothing', () => {
   )
 })
 
-test('a cut index, filled again, equals one that never had more', () => {
+test('an index that forgets its saved entries saves the same files', () => {
+  const steps = fc.array(fc.constantFrom('save', 'copy', 'forget'), { minLength: 1 })
   fc.assert(
-    fc.property(batches, batches, fc.nat(60), fc.nat(2000), (list, other, keepPick, interval) => {
-      const keep = Math.min(keepPick, list.length)
-      const index = new SegmentIndex(BASE, interval)
-      fill(index, list)
-      index.cut(positions([...list, list[0]!])[keep]!)
-      const kept = list.slice(0, keep)
-      let next: number = kept.at(-1)?.lastOffset ?? BASE - 1
-      const grown = other.map((batch): BatchSummary => {
-        const baseOffset = asOffset(next + 1)
-        next += batch.lastOffset - batch.baseOffset + 1
-        return { ...batch, baseOffset, lastOffset: asOffset(next) }
-      })
-      const whole = [...kept, ...grown]
-      const at = positions(whole)
-      fill(
-        index,
-        whole,
-        at.indexOf(index.coveredTo) < 0 ? whole.length : at.indexOf(index.coveredTo),
-      )
-      check(index, whole)
-      const fresh = new SegmentIndex(BASE, interval)
-      fill(fresh, whole)
-      assert.equal(index.coveredTo, fresh.coveredTo)
+    fc.property(batches, steps, fc.nat(900), (list, plan, interval) => {
+      let index = new SegmentIndex(BASE, interval)
+      const offsets: number[] = []
+      const times: number[] = []
+      const save = () => {
+        assert.equal(index.writtenOffsets * OFFSET_ENTRY_BYTES, offsets.length)
+        assert.equal(index.writtenTimes * TIME_ENTRY_BYTES, times.length)
+        offsets.push(...index.pendingOffsets())
+        times.push(...index.pendingTimes())
+        index.writtenOffsets = index.entries
+        index.writtenTimes = index.timeEntries
+      }
+      for (const [i, batch] of list.entries()) {
+        index.add(batch, index.coveredTo)
+        const step = plan[i % plan.length]
+        if (step === 'save') save()
+        else if (step === 'copy') index = index.unsaved()
+        else index.forgetSaved()
+      }
+      save()
+      const whole = new SegmentIndex(BASE, interval)
+      fill(whole, list)
+      assert.deepEqual([offsets, times], [[...whole.pendingOffsets()], [...whole.pendingTimes()]])
     }),
   )
 })

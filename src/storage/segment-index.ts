@@ -21,10 +21,13 @@ export interface ScanStart {
 export class SegmentIndex {
   readonly base: Offset
   readonly #intervalBytes: number
-  readonly #relative: number[] = []
-  readonly #positions: number[] = []
-  readonly #times: number[] = []
-  readonly #timeRelative: number[] = []
+  #relative: number[] = []
+  #positions: number[] = []
+  #times: number[] = []
+  #timeRelative: number[] = []
+  /** So many entries precede those in memory. */
+  #forgottenOffsets = 0
+  #forgottenTimes = 0
   #bytesSinceEntry = 0
   #maxTimestampMs = -1
   #maxTimestampRelative = 0
@@ -43,11 +46,11 @@ export class SegmentIndex {
   }
 
   get entries(): number {
-    return this.#relative.length
+    return this.#forgottenOffsets + this.#relative.length
   }
 
   get timeEntries(): number {
-    return this.#times.length
+    return this.#forgottenTimes + this.#times.length
   }
 
   /** False if only the offset index was loaded. Time entries then need a scan of the whole segment. */
@@ -55,9 +58,13 @@ export class SegmentIndex {
     return this.#hasTimes
   }
 
+  get pendingEntries(): number {
+    return this.entries - this.writtenOffsets
+  }
+
   /** Of the segment, from the first entry that is not in the file. */
   get pendingBytes(): number {
-    return this.coveredTo - (this.#positions[this.writtenOffsets] ?? this.coveredTo)
+    return this.coveredTo - (this.#positions[this.#firstPendingOffset] ?? this.coveredTo)
   }
 
   /** Where the scan for the batches above `coveredTo` begins. */
@@ -88,25 +95,43 @@ export class SegmentIndex {
     this.#addTime()
   }
 
-  /** Forgets everything from file position `bytes` on; the timestamps are the caller's to scan again. */
-  cut(bytes: number): void {
-    let keep = this.#positions.length
-    while (keep > 0 && this.#positions[keep - 1]! >= bytes) keep--
-    const lastRelative = keep === 0 ? -1 : this.#relative[keep - 1]!
-    this.#relative.length = keep
-    this.#positions.length = keep
-    let times = this.#times.length
-    while (times > 0 && this.#timeRelative[times - 1]! > lastRelative) times--
-    this.#times.length = times
-    this.#timeRelative.length = times
-    this.writtenOffsets = Math.min(this.writtenOffsets, keep)
-    this.writtenTimes = Math.min(this.writtenTimes, times)
-    this.coveredTo = keep === 0 ? 0 : this.#positions[keep - 1]!
-    this.#bytesSinceEntry = 0
-    this.#maxTimestampMs = this.#times.at(-1) ?? -1
-    this.#maxTimestampRelative = this.#timeRelative.at(-1) ?? 0
-    this.#dropped = undefined
-    if (keep > 0) this.#dropLastEntry()
+  /** A copy that can be extended and saved like this index, but lacks the saved entries. */
+  unsaved(): SegmentIndex {
+    const copy = new SegmentIndex(this.base, this.#intervalBytes)
+    copy.#takeUnsaved(this)
+    copy.#bytesSinceEntry = this.#bytesSinceEntry
+    copy.#maxTimestampMs = this.#maxTimestampMs
+    copy.#maxTimestampRelative = this.#maxTimestampRelative
+    copy.#hasTimes = this.#hasTimes
+    copy.coveredTo = this.coveredTo
+    return copy
+  }
+
+  /** Frees the saved entries. The index is of no use for look-ups afterwards. */
+  forgetSaved(): void {
+    this.#takeUnsaved(this)
+  }
+
+  #takeUnsaved(source: SegmentIndex): void {
+    const offsets = source.#firstPendingOffset
+    // The last time entry stays, because the next one must exceed it.
+    const times = Math.max(0, source.#firstPendingTime - 1)
+    this.#relative = source.#relative.slice(offsets)
+    this.#positions = source.#positions.slice(offsets)
+    this.#times = source.#times.slice(times)
+    this.#timeRelative = source.#timeRelative.slice(times)
+    this.#forgottenOffsets = source.#forgottenOffsets + offsets
+    this.#forgottenTimes = source.#forgottenTimes + times
+    this.writtenOffsets = source.writtenOffsets
+    this.writtenTimes = source.writtenTimes
+  }
+
+  get #firstPendingOffset(): number {
+    return this.writtenOffsets - this.#forgottenOffsets
+  }
+
+  get #firstPendingTime(): number {
+    return this.writtenTimes - this.#forgottenTimes
   }
 
   /** Where to scan from for the batch that holds `offset`. */
@@ -127,8 +152,12 @@ export class SegmentIndex {
 
   /** The entries of the offset index not yet in its file, encoded. */
   pendingOffsets(): Uint8Array {
-    const bytes = new Uint8Array((this.entries - this.writtenOffsets) * OFFSET_ENTRY_BYTES)
-    for (let i = this.writtenOffsets, at = 0; i < this.entries; i++, at += OFFSET_ENTRY_BYTES) {
+    const bytes = new Uint8Array(this.pendingEntries * OFFSET_ENTRY_BYTES)
+    for (
+      let i = this.#firstPendingOffset, at = 0;
+      at < bytes.length;
+      i++, at += OFFSET_ENTRY_BYTES
+    ) {
       putInt32(bytes, at, this.#relative[i]!)
       putInt32(bytes, at + 4, this.#positions[i]!)
     }
@@ -137,7 +166,7 @@ export class SegmentIndex {
 
   pendingTimes(): Uint8Array {
     const bytes = new Uint8Array((this.timeEntries - this.writtenTimes) * TIME_ENTRY_BYTES)
-    for (let i = this.writtenTimes, at = 0; i < this.timeEntries; i++, at += TIME_ENTRY_BYTES) {
+    for (let i = this.#firstPendingTime, at = 0; at < bytes.length; i++, at += TIME_ENTRY_BYTES) {
       putInt64(bytes, at, this.#times[i]!)
       putInt32(bytes, at + 8, this.#timeRelative[i]!)
     }
@@ -195,8 +224,6 @@ export class SegmentIndex {
     this.#bytesSinceEntry = this.#intervalBytes + 1
     this.#maxTimestampMs = this.#times.at(-1) ?? -1
     this.#maxTimestampRelative = this.#timeRelative.at(-1) ?? 0
-    this.writtenOffsets = Math.min(this.writtenOffsets, this.entries)
-    this.writtenTimes = Math.min(this.writtenTimes, this.timeEntries)
   }
 
   #addTime(): void {

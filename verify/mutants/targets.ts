@@ -71,9 +71,10 @@ const STORAGE: Target = {
       'checkEpochs',
       'syncLogsDirectory',
       'resumeAppends',
+      'trimOffsetIndex',
     ]),
     comparisons: new RegExp(
-      'crc|lsn|generation|sequence|epoch|incarnation|version|magic|truncations|cuts|' +
+      'crc|lsn|generation|sequence|epoch|incarnation|version|magic|truncations|#cache|writtenTo|' +
         'comparePositions|fileEnd|keptBytes|backpressure|START_SHARE|segment\\.bytes',
       'i',
     ),

@@ -373,6 +373,8 @@ export function planStorage(chance: Prng): Plan['storage'] {
     tailCacheBytes: chance.split('cache').pick([0, 32, 65_536, 65_536]) * KIB,
     // With the small one, appends often wait for writebacks.
     dirtyBytesMax: chance.split('tails').pick([64, 65_536, 65_536]) * KIB,
+    indexEntriesMax: chance.split('index entries').pick([8, 524_288]),
+    indexSaveBytes: chance.split('index saves').pick([4, 32_768]) * KIB,
     readAheadBytesMin: 1,
   }
 }

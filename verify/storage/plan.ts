@@ -88,6 +88,8 @@ export function makePlan(chance: Prng, options: FuzzOptions): Plan {
       tailCacheBytes: chance.pick([0, 2_000, 20_000]),
       readAheadBytesMin: 1,
       maxOpenFiles: chance.pick([4, 8, 64]),
+      indexEntriesMax: 4 ** (options.seed % 5),
+      indexSaveBytes: 200 * 2 ** (options.seed % 7),
       freeBytesMin: 4_096,
       probeMs: chance.pick([5, 20]),
       idleWritebackMs: chance.pick([1, 5, 50]),
