@@ -8,7 +8,7 @@ import { SMALL_LOG } from './testing/batches.ts'
 import { append, create, type DiskCall, found, position, World } from './testing/world.ts'
 
 const FILE = '/data/logs/a.1/00000000000000000000'
-const LARGE_LOG = { ...SMALL_LOG, segmentBytes: 1 << 30 }
+const LARGE_LOG = { ...SMALL_LOG, segmentBytes: 1 << 30, segmentMs: Number.MAX_SAFE_INTEGER }
 const BATCH_BYTES = 1061
 
 const isSegmentRead = ({ operation, path }: DiskCall) =>
@@ -168,4 +168,46 @@ test('recovery trims the index of a segment file that is too short', async () =>
   await world.do(file.truncate(100 * BATCH_BYTES))
   await world.open()
   assert.equal(await savedEntries(world), 99)
+})
+
+test('indexes that fall behind together are each loaded once, and survive reads that evict them', async () => {
+  const world = new World()
+  const options = { indexEntriesMax: 50, indexSaveBytes: 50 * BATCH_BYTES }
+  const ids = ['a', 'b', 'c', 'd']
+  let store = await world.open(options)
+  for (const id of ids) await fill(world, create(store, id, LARGE_LOG), 40)
+  await world.do(store.close())
+  store = await world.open(options)
+  const logs = ids.map((id) => found(store, id))
+  const calls = world.disk.calls.length
+  for (let round = 0; round < 15; round++) {
+    for (const log of logs) for (let i = 0; i < 10; i++) append(log, 1000, 1000 + log.end.offset)
+    await world.pass(200)
+  }
+  const reads = world.disk.calls.slice(calls).filter(({ operation }) => operation === 'read')
+  assert.equal(reads.filter(({ path }) => path.endsWith('.index')).length, ids.length)
+  for (const log of logs) await world.do(read(log, 100))
+  await world.do(store.close())
+  await world.open()
+  assert.equal(await world.bytesOf(`${FILE}.timeindex`), 189 * 12)
+})
+
+test('a shutdown does not wait for the end of a catch-up', async () => {
+  const world = await crashedWith(400)
+  const store = await world.open({ indexSaveBytes: 1 })
+  world.disk.holds = isSegmentRead
+  await fill(world, found(store), 1)
+  const closing = store.close()
+  world.disk.release()
+  await world.do(closing)
+  assert.equal(world.disk.calls.filter(isSegmentRead).length, 1)
+})
+
+test('a catch-up that met damage is not repeated', async () => {
+  const world = await crashedWith(10)
+  const file = await world.do(world.disk.open(`${FILE}.log`, 'write'))
+  await world.do(file.write([new Uint8Array(61)], 5 * BATCH_BYTES))
+  const log = found(await world.open({ indexSaveBytes: 1 }))
+  for (let i = 0; i < 5; i++) await fill(world, log, 1)
+  assert.equal(world.disk.calls.filter(isSegmentRead).length, 1)
 })

@@ -42,7 +42,8 @@ interface Cached {
   writtenTo?: number | undefined
   loading?: Promise<void>
   rebuilding?: Promise<void> | undefined
-  isCatchingUp?: boolean
+  /** A catch-up failed, probably on damage that the next one would meet again. */
+  isStuck?: boolean
 }
 
 export class IndexStore {
@@ -53,6 +54,10 @@ export class IndexStore {
   /** By path, least recently read first. */
   readonly #cache = new Map<string, Cached>()
   #entries = 0
+  /** The paths of the active segments whose next write starts a catch-up. One runs at a time, so that they do not evict each other. */
+  readonly #lagging = new Set<string>()
+  #catchingUp: Cached | undefined
+  #isStopping = false
 
   constructor(disk: Disk, files: FileCache, log: Logger, limits: IndexLimits) {
     this.#segments = files
@@ -64,10 +69,14 @@ export class IndexStore {
   /** The batches fill the segment from `position` to its end. True if the index lags behind, and it is time for `catchUp`. */
   onWritten(segment: IndexedSegment, position: number, batches: readonly BatchSummary[]): boolean {
     const { indexSaveBytes } = this.#limits
-    const cached = position === 0 ? this.#add(segment) : this.#cache.get(pathOf(segment))
+    const path = pathOf(segment)
+    const cached = position === 0 ? this.#add(segment) : this.#cache.get(path)
     if (cached !== undefined) cached.writtenTo = segment.bytes
     if (cached?.index.coveredTo !== position) {
-      return Math.floor(position / indexSaveBytes) < Math.floor(segment.bytes / indexSaveBytes)
+      const isDue =
+        Math.floor(position / indexSaveBytes) < Math.floor(segment.bytes / indexSaveBytes)
+      if (isDue && cached?.isStuck !== true) this.#lagging.add(path)
+      return this.#catchingUp === undefined && !this.#isStopping && this.#lagging.delete(path)
     }
     const { index } = cached
     for (const batch of batches) index.add(batch, index.coveredTo)
@@ -81,17 +90,25 @@ export class IndexStore {
   /** Scans an active segment until its index has reached the writes, which keep it current from then on. */
   async catchUp(segment: IndexedSegment): Promise<void> {
     const cached = this.#readable(segment)
-    if (cached.isCatchingUp === true) return
-    cached.isCatchingUp = true
+    this.#catchingUp = cached
     cached.writtenTo = segment.bytes
     try {
       while (this.#isCurrent(cached) && cached.index.coveredTo < (cached.writtenTo ?? 0)) {
         await this.ensure({ ...segment, bytes: cached.writtenTo }, 'offsets')
+        if (this.#isStopping) break
       }
+    } catch (error) {
+      cached.isStuck = true
+      throw error
     } finally {
-      cached.isCatchingUp = false
+      this.#catchingUp = undefined
     }
     await this.#save(cached)
+  }
+
+  /** Ends the running catch-up early, and starts no further one. */
+  stopCatchUps(): void {
+    this.#isStopping = true
   }
 
   /** Makes the index files complete and durable; false if they could not be. `scan` allows it to read missing entries from the segment. */
@@ -136,7 +153,9 @@ export class IndexStore {
 
   /** For a segment that is deleted or replaced. */
   remove(directory: string, base: Offset): Promise<void> {
-    this.#drop(pathOf({ directory, base }))
+    const path = pathOf({ directory, base })
+    this.#drop(path)
+    this.#lagging.delete(path)
     return this.#files.remove(directory, base)
   }
 
@@ -154,7 +173,9 @@ export class IndexStore {
       this.#cache.set(known.path, known)
       return known
     }
+    if (known !== undefined) void this.#save(known)
     const cached = this.#add(segment)
+    cached.writtenTo = known?.index.coveredTo
     cached.loading = this.#files.load(segment.directory, cached.index, segment.bytes).then(
       () => this.#count(cached),
       (error: unknown) => {
@@ -170,7 +191,8 @@ export class IndexStore {
     const from = index.coveredTo
     if (from >= segment.bytes) return index
     try {
-      await this.#scan(segment, index).finally(() => this.#count(cached))
+      const goesOn = (): boolean => !this.#isStopping || cached !== this.#catchingUp
+      await this.#scan(segment, index, goesOn).finally(() => this.#count(cached))
       return index
     } catch (error) {
       if (!(error instanceof StoreError) || from === 0 || !this.#isCurrent(cached)) throw error
@@ -195,12 +217,12 @@ export class IndexStore {
   }
 
   /** Several scans may extend one index at once. */
-  #scan(segment: IndexedSegment, index: SegmentIndex): Promise<void> {
+  #scan(segment: IndexedSegment, index: SegmentIndex, goesOn = (): boolean => true): Promise<void> {
     const range = { from: index.scanStart, end: segment.bytes, base: segment.base }
     return this.#segments.use(pathOf(segment), (file) =>
       scanBatches(file, range, (batch, position) => {
         if (index.coveredTo === position) index.add(batch, position)
-        return true
+        return goesOn()
       }),
     )
   }
@@ -229,7 +251,8 @@ export class IndexStore {
     cached.counted = cached.index.entries
     for (const oldest of this.#cache.values()) {
       if (this.#entries <= this.#limits.indexEntriesMax) return
-      if (oldest !== cached && !oldest.isWriteOnly) this.#evict(oldest)
+      if (oldest !== cached && oldest !== this.#catchingUp && !oldest.isWriteOnly)
+        this.#evict(oldest)
     }
   }
 

@@ -336,6 +336,7 @@ export class LocalStore implements Store {
 
   async #close(): Promise<void> {
     this.#rolls.close()
+    this.#indexes.stopCatchUps()
     await this.#rewrites.close()
     await this.#repairs.close()
     await this.flush()
