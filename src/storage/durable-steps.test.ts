@@ -30,6 +30,11 @@ const whole = (name: string): string[] => [
   'syncDirectory /data',
 ]
 const CHECKPOINT = whole('checkpoint')
+const INDEX_TRIM = [
+  `truncate /data/logs/a.1/${LOG_FILE}.index`,
+  `sync /data/logs/a.1/${LOG_FILE}.index`,
+  'syncDirectory /data/logs/a.1',
+]
 
 const SCENARIOS: readonly Scenario[] = [
   {
@@ -157,6 +162,32 @@ const SCENARIOS: readonly Scenario[] = [
       'syncDirectory /a',
     ],
   },
+  {
+    name: 'a segment that is cut',
+    prepare: async (world) => {
+      await closedSegment(world)
+      const { disk, log } = world.env
+      const indexes = new IndexStore(disk, new FileCache(disk, 4), log, STORE_DEFAULTS)
+      return () => indexes.cut('/data/logs/a.1', asOffset(0), 100)
+    },
+    steps: [...INDEX_TRIM, `truncate /data/logs/a.1/${LOG_FILE}.log`],
+  },
+  ...(['long', 'short'] as const).map((length) => ({
+    name: `a start that finds a segment too ${length}`,
+    prepare: async (world: World) => {
+      const file = await closedSegment(world)
+      await world.do(file.truncate(length === 'long' ? 5000 : 2000))
+      return () => world.opening()
+    },
+    steps: [
+      'syncDirectory /data',
+      'syncDirectory /data/journal',
+      'sync /data/journal/000001.journal',
+      ...INDEX_TRIM,
+      ...(length === 'long' ? [`truncate /data/logs/a.1/${LOG_FILE}.log`] : []),
+      ...CHECKPOINT,
+    ],
+  })),
   {
     name: 'a snapshot',
     prepare: async (world) => {
@@ -295,13 +326,18 @@ function piece(): Piece {
   )
 }
 
-/** A log whose only segment lost its end. */
-async function shortenedLog(world: World): Promise<StoredLog> {
+/** The only segment file of a store that was closed. */
+async function closedSegment(world: World) {
   const store = await world.open()
   append(create(store), 3000)
   await world.do(store.close())
   world.host.kill()
-  const file = await world.do(world.disk.open(`/data/logs/a.1/${LOG_FILE}.log`, 'write'))
+  return world.do(world.disk.open(`/data/logs/a.1/${LOG_FILE}.log`, 'write'))
+}
+
+/** A log whose only segment lost its end. */
+async function shortenedLog(world: World): Promise<StoredLog> {
+  const file = await closedSegment(world)
   await world.do(file.truncate(2000))
   world.host.kill()
   const log = found(await world.open())

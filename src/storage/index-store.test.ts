@@ -97,3 +97,24 @@ test('what a cut takes away while it is written is not left in the files', async
   index.writtenOffsets = 0
   assert.deepEqual(read, index.pendingOffsets())
 })
+
+test('a lagging index asks for a catch-up only when a write crosses a multiple of the save interval', async () => {
+  const { indexes, whole, batches } = await segmentOf(1)
+  const { indexSaveBytes } = STORE_DEFAULTS
+  const isDue = (bytes: number) => indexes.onWritten({ ...whole, bytes }, bytes - 10, batches)
+  assert.deepEqual(
+    [-10, 0, 10].map((by) => isDue(indexSaveBytes + by)),
+    [false, true, false],
+  )
+})
+
+test('an evicted index that follows no writes is forgotten', async () => {
+  const { world, whole, batches, callsSince } = await segmentOf(1)
+  const { disk, log } = world.env
+  const limits = { ...STORE_DEFAULTS, indexEntriesMax: BATCHES }
+  const indexes = new IndexStore(disk, new FileCache(disk, 0), log, limits)
+  await world.do(indexes.ensure(whole, 'times'))
+  indexes.onWritten({ ...whole, directory: '/b' }, 0, batches)
+  assert.equal(await world.do(indexes.seal(whole, { scan: false })), false)
+  assert.ok(!callsSince().includes('write'))
+})
