@@ -111,6 +111,14 @@ test('the target is told to campaign; it is done when it leads', async () => {
   assert.equal(node.time.size, 0)
 })
 
+test('nobody waits for a target that has begun to stop', async () => {
+  const node = leading()
+  const moving = node.transfer(two)
+  node.unfit.add(2)
+  await node.time.pass(10)
+  assert.equal(moving.outcome, 'timed-out')
+})
+
 test('what leads already is done; what nobody leads can not be moved', async () => {
   const node = leading()
   assert.equal(await node.transfers.transfer(node.group.group.id, one), 'done')

@@ -202,7 +202,8 @@ export class LeaderTransfers {
     if (leader !== undefined && leader.epoch > epoch) {
       return leader.nodeId === to ? 'done' : 'not-leader'
     }
-    return this.#nowMs >= untilMs ? 'timed-out' : undefined
+    // A target that is stopping does not campaign. When all nodes stop together, the wait would use up the time for closing storage.
+    return this.#nowMs >= untilMs || !this.#node.isFit(to) ? 'timed-out' : undefined
   }
 }
 
