@@ -294,9 +294,10 @@ export const brokerConfigs = {
     min: 0,
     max: 100,
     documentation:
-      'The longest time that a small produce request waits for the next ones of its connection, so that up to three ' +
-      'share their fsyncs and replication. It applies to producers that stream requests for several partitions each ' +
-      'without waiting for responses, and trades their latency for CPU time. With 0, every request starts immediately.',
+      'The longest time that a produce request of up to 32 KiB waits for the next ones of its connection, so that up to three ' +
+      'share their fsyncs and replication. It applies to producers that stream requests for two or more partitions each ' +
+      'without waiting for responses, and trades their latency for CPU time. When such a producer flushes or pauses, ' +
+      'its last request and the next few may wait for the whole time. For the lowest latency, set 0, which turns this off.',
   }),
   'chronik.inflight.bytes.max': intConfig({
     default: 256 * MIB,
