@@ -50,9 +50,11 @@ export const Level = {
   BATCHED_FRAMES: 13,
   /** Topics may be linked to a source cluster. */
   LINK: 14,
+  /** The metadata holds what each link process could not copy. */
+  LINK_REPORTS: 15,
 } as const
 
-export const KNOWN_LEVELS: LevelRange = { min: Level.FIRST, max: Level.LINK }
+export const KNOWN_LEVELS: LevelRange = { min: Level.FIRST, max: Level.LINK_REPORTS }
 
 /** As Kafka's clients and tools see it, among the cluster's features. */
 export const LEVEL_FEATURE = 'chronik.version'
