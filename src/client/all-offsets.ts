@@ -7,7 +7,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { unlessSlow } from './client-env.ts'
 import { AclOperation } from '../security/rights.ts'
 import { ClientError, KafkaError, throwIfError } from './client-error.ts'
-import type { Cluster, NodeInfo } from './cluster.ts'
+import { type Cluster, type NodeInfo, SILENT_MS } from './cluster.ts'
 import type { BrokerConnection } from './connection.ts'
 import { type GroupsOfNode, groupsOfNode, isComplete, type ListedGroup } from './group-list.ts'
 
@@ -42,7 +42,7 @@ const VERSION_MAX = 9
 const GROUPS_AT_ONCE = 100
 
 /** A node that says nothing for so long is down or cut off, and others coordinate its groups soon. */
-const NODE_MS_MAX = 5_000
+const NODE_SILENT_MS_MAX = 5_000
 
 /**
  * By the names of the groups. Throws KafkaError, RequestError: transient while groups move between nodes. With `requireStable`, an offset
@@ -55,7 +55,7 @@ export async function allCommitted(
   const { nodes } = await cluster.refresh([])
   let failure: unknown
   const asked = nodes.map((node) =>
-    unlessSlow(cluster.env.timers, committedAt(cluster, node, options), NODE_MS_MAX).catch(
+    unlessSilent(cluster, node, (connection) => committedAt(connection, node, options)).catch(
       (error: unknown) => void (failure = error),
     ),
   )
@@ -71,23 +71,43 @@ export async function allCommitted(
   return committed.toSorted((a, b) => (a.group < b.group ? -1 : 1))
 }
 
-async function committedAt(
+/** Undefined if the node falls silent. While its responses keep coming, `ask` may take any time. */
+async function unlessSilent<T>(
   cluster: Cluster,
+  node: NodeInfo,
+  ask: (connection: BrokerConnection) => Promise<T>,
+): Promise<T | undefined> {
+  const { timers } = cluster.env
+  const connection = await unlessSlow(timers, cluster.connectionTo(node), NODE_SILENT_MS_MAX)
+  if (connection === undefined) return undefined
+  const asked = ask(connection)
+  for (;;) {
+    const leftMs = NODE_SILENT_MS_MAX - connection.silentMs
+    const found = await unlessSlow(timers, asked, Math.max(SILENT_MS / 10, leftMs))
+    if (found !== undefined) return found
+    // On a slow network the responses may queue behind a large fetch.
+    if (connection.silentMs >= NODE_SILENT_MS_MAX && !cluster.isReceivingFrom(node))
+      return undefined
+  }
+}
+
+async function committedAt(
+  connection: BrokerConnection,
   node: NodeInfo,
   options: OffsetsOptions,
 ): Promise<{ readonly list: GroupsOfNode; readonly committed: readonly CommittedOfGroup[] }> {
-  const connection = await cluster.connectionTo(node)
   await checkSeesAll(connection)
   const list = await groupsOfNode(connection, node.id)
-  const committed: CommittedOfGroup[] = []
+  // Pipelined, so that the round trips do not add up.
+  const asked: Promise<CommittedOfGroup[]>[] = []
   for (let i = 0; i < list.groups.length; i += GROUPS_AT_ONCE) {
     const some = list.groups.slice(i, i + GROUPS_AT_ONCE)
     const shared = some.filter(isShareGroup).map(({ groupId }) => groupId)
     const others = some.filter((group) => !isShareGroup(group)).map(({ groupId }) => groupId)
-    if (shared.length > 0) committed.push(...(await startOffsetsOf(connection, shared, options)))
-    if (others.length > 0) committed.push(...(await committedBy(connection, others, options)))
+    if (shared.length > 0) asked.push(startOffsetsOf(connection, shared, options))
+    if (others.length > 0) asked.push(committedBy(connection, others, options))
   }
-  return { list, committed }
+  return { list, committed: (await Promise.all(asked)).flat() }
 }
 
 const isShareGroup = ({ type }: ListedGroup): boolean => type === 'share'

@@ -77,6 +77,7 @@ export class Cluster {
   readonly #nodes = new Map<number, NodeInfo>()
   readonly #topics = new Map<string, TopicInfo>()
   readonly #connections = new Map<string, Promise<BrokerConnection>>()
+  readonly #established = new Set<BrokerConnection>()
   readonly #incarnations = new Incarnations()
   readonly #refreshes = new Map<string, Promise<ClusterInfo>>()
   #nextLane = 1
@@ -196,6 +197,13 @@ export class Cluster {
     return controller === undefined ? this.anyConnection() : this.connectionTo(controller)
   }
 
+  /** Whether a response of the node is arriving right now, on any lane: it may be slow, but it is not frozen or cut off. */
+  isReceivingFrom(node: NetAddress): boolean {
+    return [...this.#established].some(
+      (one) => one.isReceiving && one.silentMs < SILENT_MS && format(one.address) === format(node),
+    )
+  }
+
   /** A lane of the caller's own, until it is given back. */
   openLane(): RequestLane {
     return `lane-${this.#nextLane++}` as RequestLane
@@ -231,6 +239,7 @@ export class Cluster {
     try {
       const connection = await BrokerConnection.open(this.env, node, this.#options)
       if (this.#closed) connection.close()
+      this.#established.add(connection)
       connection.onClosed(() => this.#forget(key, connection))
       return connection
     } catch (error) {
@@ -256,6 +265,7 @@ export class Cluster {
 
   /** A closed connection makes room for the next one, unless that is there already. */
   #forget(key: string, connection: BrokerConnection): void {
+    this.#established.delete(connection)
     const current = this.#connections.get(key)
     if (current === undefined) return
     current.then(
@@ -289,10 +299,13 @@ export class Cluster {
   ): Promise<T> {
     const asked: Promise<T>[] = []
     for (let i = 0; i <= ASKED_BESIDE_MAX; i++) {
-      const answer = ask(await this.anyConnection(homeFirst))
-      asked.push(answer)
-      const first = await unlessSlow(this.env.timers, Promise.race(asked), SILENT_MS)
-      if (first !== undefined) return first
+      const connection = await this.anyConnection(homeFirst)
+      asked.push(ask(connection))
+      // A second copy of a large response would only slow down the first.
+      do {
+        const first = await unlessSlow(this.env.timers, Promise.race(asked), SILENT_MS)
+        if (first !== undefined) return first
+      } while (connection.isReceiving && connection.silentMs < SILENT_MS)
     }
     return Promise.race(asked)
   }

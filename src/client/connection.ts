@@ -1,6 +1,6 @@
 // One connection to one broker: requests are pipelined, answers come in request order. Versions are negotiated when
-// it opens. A request that gets no answer in time takes the connection down, since every later answer would wait
-// behind it.
+// it opens. A timeout measures lack of progress: only the oldest request's timeout runs, and it starts again whenever bytes
+// arrive. A request that times out takes the connection down, since every later answer would wait behind it.
 
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
 import type { Connection, NetAddress } from '../env/network.ts'
@@ -20,7 +20,7 @@ import { type ClientLogin, logIn } from './login.ts'
 
 export interface ConnectionOptions {
   readonly clientId: string
-  /** Unless a request says otherwise. */
+  /** How long the broker may send nothing while a response is due, unless a request says otherwise. */
   readonly requestTimeoutMs: number
   readonly connectTimeoutMs: number
   /** The largest answer that is accepted. */
@@ -58,8 +58,13 @@ interface Pending {
   /** False for what the broker does not answer (Produce with acks=0). */
   readonly answered: boolean
   readonly isSasl: boolean
+  readonly apiName: string
+  readonly timeoutMs: number
+  /** On the monotonic clock: when it was submitted, and later when it was handed to the connection. */
+  sinceMs: number
+  /** Added to the timeout once it is handed over: the time that its bytes may need to reach the broker. */
+  uploadMs: number
   settle(answer: Uint8Array | RequestError): void
-  timer: Timer | undefined
 }
 
 const CLIENT_SOFTWARE = { clientSoftwareName: 'chronik', clientSoftwareVersion: VERSION }
@@ -67,6 +72,10 @@ const CLIENT_SOFTWARE = { clientSoftwareName: 'chronik', clientSoftwareVersion: 
 const API_VERSIONS_VERSION = 3
 /** The part of a SASL session after which the next request re-authenticates first. */
 const SESSION_SHARE = 0.8
+/** Socket buffers and proxies hide the progress of an upload, so a request gets the time that its bytes take at 256 kbit/s. */
+const UPLOAD_BYTES_PER_MS_MIN = 32
+/** What socket buffers may still hold of requests that get no response. */
+const UNANSWERED_BYTES_MAX = 4 * 1024 * 1024
 
 export class BrokerConnection {
   readonly address: NetAddress
@@ -85,6 +94,14 @@ export class BrokerConnection {
   #throttled: Timer | undefined
   /** On the monotonic clock: since when an answer is owed and nothing came. */
   #owedSinceMs: number | undefined
+  /** On the monotonic clock: when bytes last arrived. */
+  #receivedMs = -Infinity
+  /** The timeout that is running: that of the oldest request. */
+  #deadline: { readonly of: Pending; readonly timer: Timer } | undefined
+  /** Of requests without a response (acks=0), since the last request that has one. */
+  #unansweredBytes = 0
+  /** On the monotonic clock: when a request was last handed over. */
+  #sentMs = -Infinity
   /** On the monotonic clock. */
   #reauthenticateAtMs = Infinity
   /** Only SASL requests are sent meanwhile. */
@@ -153,6 +170,11 @@ export class BrokerConnection {
   /** For how long an answer has been owed without a word. */
   get silentMs(): number {
     return this.#owedSinceMs === undefined ? 0 : this.#env.clock.monotonicMs() - this.#owedSinceMs
+  }
+
+  /** Whether a response has begun to arrive and is not complete yet. */
+  get isReceiving(): boolean {
+    return this.#closed === undefined && this.#frames.bufferedBytes > 0
   }
 
   /** Called once, when the connection has ended for whatever reason. */
@@ -286,9 +308,11 @@ export class BrokerConnection {
         chunks,
         answered: options.answered,
         isSasl: api.name.startsWith('Sasl'),
-        timer: undefined,
+        apiName: api.name,
+        timeoutMs: options.timeoutMs ?? this.#options.requestTimeoutMs,
+        sinceMs: this.#env.clock.monotonicMs(),
+        uploadMs: 0,
         settle(answer) {
-          pending.timer?.cancel()
           if (answer instanceof RequestError) reject(answer)
           else resolve(answer)
         },
@@ -297,10 +321,6 @@ export class BrokerConnection {
         pending.settle(new RequestError('not-sent', this.#closed.message))
         return
       }
-      const timeoutMs = options.timeoutMs ?? this.#options.requestTimeoutMs
-      pending.timer = this.#env.timers.after(timeoutMs, () =>
-        this.#expire(pending, api.name, timeoutMs),
-      )
       if (pending.isSasl) this.#waiting.unshift(pending)
       else this.#waiting.push(pending)
       this.#reauthenticateIfDue()
@@ -326,15 +346,48 @@ export class BrokerConnection {
       this.#inFlight.length < this.#options.inFlightMax
     ) {
       const [next] = this.#waiting
-      if (next === undefined || (this.#isAuthenticating && !next.isSasl)) return
+      if (next === undefined || (this.#isAuthenticating && !next.isSasl)) break
       this.#waiting.shift()
-      if (next.answered) {
-        this.#inFlight.push(next)
-        this.#owedSinceMs ??= this.#env.clock.monotonicMs()
-      }
-      if (!this.#connection.write(next.chunks)) this.#blocked = true
-      if (!next.answered) next.settle(new Uint8Array(0))
+      this.#handOver(next)
     }
+    if (this.#deadline?.of !== this.#oldest) this.#startDeadline()
+  }
+
+  #handOver(pending: Pending): void {
+    const bytes = pending.chunks.reduce((sum, chunk) => sum + chunk.length, this.#unansweredBytes)
+    this.#sentMs = this.#env.clock.monotonicMs()
+    this.#unansweredBytes = pending.answered ? 0 : Math.min(bytes, UNANSWERED_BYTES_MAX)
+    if (pending.answered) {
+      pending.sinceMs = this.#sentMs
+      pending.uploadMs = Math.floor(bytes / UPLOAD_BYTES_PER_MS_MIN)
+      this.#inFlight.push(pending)
+      this.#owedSinceMs ??= this.#sentMs
+    }
+    if (!this.#connection.write(pending.chunks)) this.#blocked = true
+    if (!pending.answered) pending.settle(new Uint8Array(0))
+  }
+
+  get #oldest(): Pending | undefined {
+    return this.#inFlight[0] ?? this.#waiting[0]
+  }
+
+  /** Until the oldest request times out, unless there is progress before. */
+  #leftMs(oldest: Pending): number {
+    const sentMs = this.#inFlight.length === 0 ? this.#sentMs : -Infinity
+    const progressMs = Math.max(oldest.sinceMs, this.#receivedMs, sentMs)
+    return progressMs + oldest.timeoutMs + oldest.uploadMs - this.#env.clock.monotonicMs()
+  }
+
+  #startDeadline(): void {
+    this.#deadline?.timer.cancel()
+    this.#deadline = undefined
+    const oldest = this.#oldest
+    if (oldest === undefined) return
+    const timer = this.#env.timers.after(Math.max(0, this.#leftMs(oldest)), () => {
+      if (this.#leftMs(oldest) < 1) this.#expire(oldest)
+      this.#startDeadline()
+    })
+    this.#deadline = { of: oldest, timer }
   }
 
   #receive(chunk: Uint8Array): void {
@@ -358,12 +411,14 @@ export class BrokerConnection {
       }
       oldest.settle(frame)
     }
-    this.#owedSinceMs = this.#inFlight.length === 0 ? undefined : this.#env.clock.monotonicMs()
+    this.#receivedMs = this.#env.clock.monotonicMs()
+    this.#owedSinceMs = this.#inFlight.length === 0 ? undefined : this.#receivedMs
     this.#flush()
   }
 
-  #expire(pending: Pending, name: string, timeoutMs: number): void {
-    const message = `${format(this.address)}: no response to ${name} within ${timeoutMs} ms`
+  #expire(pending: Pending): void {
+    const { apiName, timeoutMs } = pending
+    const message = `${format(this.address)}: no response to ${apiName} within ${timeoutMs} ms`
     const at = this.#waiting.indexOf(pending)
     if (at >= 0) {
       this.#waiting.splice(at, 1)
@@ -387,6 +442,7 @@ export class BrokerConnection {
     if (this.#closed !== undefined) return
     this.#closed = new RequestError(fault, message)
     this.#throttled?.cancel()
+    this.#deadline?.timer.cancel()
     if (fault !== 'lost') this.#connection.destroy()
     const [inFlight, waiting] = [this.#inFlight, this.#waiting]
     this.#inFlight = []

@@ -28,6 +28,8 @@ export function watchLeaders<Waiting extends TopicPartition>(
   let over = false
   let timer = cluster.env.timers.after(answerMs + SILENT_MS, look)
   function look(): void {
+    // On a slow network the metadata would compete with the very response that is awaited.
+    if (cluster.isReceivingFrom(node)) return decide()
     const topics = new Set([...waiting()].map(({ topic }) => topic))
     cluster.refresh([...topics]).then(decide, decide)
   }

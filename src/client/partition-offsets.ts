@@ -44,8 +44,8 @@ type Wanted = TopicPartition & { readonly timestamp: number; readonly lagFrom?: 
 const LAG_SINCE = 6
 
 /**
- * The offsets in the order asked; transient failures are tried again within `timeoutMs`. Under `read_committed` the end is the last
- * stable offset. Throws KafkaError, RequestError.
+ * The offsets in the order asked; transient failures are tried again until `timeoutMs` pass without progress. Under `read_committed`
+ * the end is the last stable offset. Throws KafkaError, RequestError.
  */
 export async function findOffsets(
   cluster: Cluster,
@@ -58,7 +58,7 @@ export async function findOffsets(
   isolation: Isolation = 'read_uncommitted',
 ): Promise<FoundOffset[]> {
   const found = new Map<string, FoundOffset>()
-  await retrying(cluster, { timeoutMs }, async () => {
+  await retrying(cluster, { timeoutMs }, async (progressed) => {
     const missing = partitions
       .filter((wanted) => !found.has(keyOf(wanted)))
       .map(({ topic, partition, at, lagFrom }) => ({
@@ -67,11 +67,23 @@ export async function findOffsets(
         timestamp: timestampOf(at),
         lagFrom,
       }))
-    const groups = await byLeader(cluster, missing)
-    for (const [node, wanted] of groups) {
-      for (const offset of await ask(cluster, node, wanted, isolation))
-        found.set(keyOf(offset), offset)
-    }
+    const refused: (TopicPartition & { readonly errorCode: number })[] = []
+    const asked = [...(await byLeader(cluster, missing))].map(async ([node, wanted]) => {
+      for (const answer of await askOffsets(cluster, node, wanted, isolation)) {
+        if (answer.errorCode !== 0) {
+          refused.push(answer)
+          continue
+        }
+        found.set(keyOf(answer), answer)
+        progressed()
+      }
+    })
+    await Promise.allSettled(asked)
+    if (refused.length > 0) await cluster.refresh([...new Set(refused.map(({ topic }) => topic))])
+    await Promise.all(asked)
+    const [first] = refused
+    if (first !== undefined)
+      throw new KafkaError(first.errorCode, `offset of ${first.topic}-${first.partition}`)
   })
   return partitions.map((wanted) => {
     const offset = found.get(keyOf(wanted))
@@ -115,21 +127,6 @@ function noLeader(cluster: Cluster, wanted: TopicPartition): KafkaError {
   const exists = topic !== undefined && wanted.partition < topic.partitions.length
   const code = exists ? ErrorCode.LEADER_NOT_AVAILABLE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
   return new KafkaError(code, `${wanted.topic}-${wanted.partition}`)
-}
-
-async function ask(
-  cluster: Cluster,
-  node: NodeInfo,
-  wanted: readonly Wanted[],
-  isolation: Isolation,
-): Promise<FoundOffset[]> {
-  const answers = await askOffsets(cluster, node, wanted, isolation)
-  for (const { topic, partition, errorCode } of answers) {
-    if (errorCode === 0) continue
-    await cluster.refresh([topic])
-    throw new KafkaError(errorCode, `offset of ${topic}-${partition}`)
-  }
-  return answers
 }
 
 /** Asks the node once; each partition has its own error code. Throws RequestError. */

@@ -6,6 +6,7 @@ import { isTransient, KafkaError, RequestError } from './client-error.ts'
 import type { Cluster } from './cluster.ts'
 
 export interface RetryLimits {
+  /** For how long attempts may fail without progress. */
   readonly timeoutMs: number
   /** False for what must not be done twice: it is not tried again once it may have been done. */
   readonly repeatable?: boolean
@@ -17,25 +18,37 @@ export interface RetryLimits {
   readonly isCancelled?: () => boolean
 }
 
-/** Calls `attempt` until it succeeds, fails for good, or the time is over; then throws the last failure. */
+/**
+ * Calls `attempt` until it succeeds, fails for good, or the time is over; then throws the last failure. An attempt that completes a part of
+ * the work for good calls `progressed`, which starts the time again.
+ */
 export async function retrying<T>(
   cluster: Cluster,
   limits: RetryLimits,
-  attempt: () => Promise<T>,
+  attempt: (progressed: () => void) => Promise<T>,
 ): Promise<T> {
   const { env } = cluster
-  const deadlineMs = env.clock.monotonicMs() + limits.timeoutMs
+  let sinceMs = env.clock.monotonicMs()
+  const progressed = (): void => void (sinceMs = env.clock.monotonicMs())
   const backoff = new Backoff(env, { firstMs: limits.firstBackoffMs ?? 50, maxMs: 1000 })
-  for (;;) {
+  for (let isFirst = true; ; isFirst = false) {
     try {
-      return await attempt()
+      return await attempt(progressed)
     } catch (error) {
       const done = error instanceof RequestError && error.mayBeDone && limits.repeatable === false
       const final = error instanceof KafkaError && error.error === limits.final
       if (done || final || !isTransient(error)) throw error
-      if (env.clock.monotonicMs() >= deadlineMs) throw error
+      // However long the first attempt worked, a passing failure at its end is retried.
+      if (isFirst && !isSilence(error)) progressed()
+      if (env.clock.monotonicMs() - sinceMs >= limits.timeoutMs) throw error
       await backoff.wait()
       if (limits.isCancelled?.() === true) throw error
     }
   }
+}
+
+/** Whether the attempt may have spent its time waiting in vain. */
+function isSilence(error: unknown): boolean {
+  if (error instanceof KafkaError) return error.error === 'REQUEST_TIMED_OUT'
+  return error instanceof RequestError && error.fault !== 'lost'
 }
