@@ -3,12 +3,13 @@
 // tests on it, the test that killed it last time first. `targets.ts` says which parts, places and tests those are.
 //
 //   node verify/mutants/main.ts [--target storage] [--seeds 400] [--jobs 2] [--only src/raft/] [--skip 40] [--new] [--write] [--list]
-//                               [--since COMMIT]
+//                               [--since COMMIT] [--sample N] [--sample-seed 1]
 //
 // Prints one line per mutant. One that survives is a test that is missing, or changes nothing that can be seen: those
 // stand in `equivalent.ts` with the reason. `--write` puts what it found into the target's `killers-*.txt`; `--new` tries only
 // those of which that knows nothing; `--only` those whose path or key begins so. `--seeds` is for the fuzz.
-// `--since` selects the mutants that begin on a line that has changed since the commit.
+// `--since` selects the mutants that begin on a line that has changed since the commit. `--sample` tries only N of the selected
+// mutants, drawn by `--sample-seed`.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -27,6 +28,7 @@ import {
   type Killers,
 } from './killers.ts'
 import { readMutants, ROOT } from './read-mutants.ts'
+import { sampleOf } from './sample.ts'
 import { TARGETS, type Stage, type Target } from './targets.ts'
 
 const TEST = /\.test\.ts$/
@@ -233,6 +235,8 @@ async function main(): Promise<boolean> {
       jobs: { type: 'string', default: '2' },
       only: { type: 'string', default: '' },
       since: { type: 'string' },
+      sample: { type: 'string' },
+      'sample-seed': { type: 'string', default: '1' },
       list: { type: 'boolean', default: false },
       skip: { type: 'string', default: '0' },
       new: { type: 'boolean', default: false },
@@ -248,11 +252,12 @@ async function main(): Promise<boolean> {
   const all = await readMutants(target)
   const isKilled = (key: string): boolean => known.has(key) && known.get(key)?.kind !== 'nobody'
   const changed = values.since === undefined ? undefined : linesChangedSince(values.since)
-  const mutants = all
+  const selected = all
     .filter(({ path, line }) => changed?.has(`${path}:${line}`) ?? true)
     .filter(({ path, key }) => [path, key].some((text) => text.startsWith(values.only)))
     .filter((mutant) => !values.new || !(isKilled(mutant.key) || mutant.key in equivalent))
-    .slice(Number(values.skip))
+  const sample = { count: Number(values.sample ?? Infinity), seed: Number(values['sample-seed']) }
+  const mutants = sampleOf(selected, sample).slice(Number(values.skip))
   if (values.list) {
     for (const mutant of mutants) console.log(mutant.key)
     console.log(`${mutants.length} mutants`)
