@@ -15,6 +15,7 @@ const FOUND: Readonly<Record<string, RegExp>> = {
   'barrier-without-round': /^(stale-read|stale-commit|high-watermark-back)$/,
   'second-cluster': /^(vote-forgotten|node-with-amnesia)$/,
   'released-before-copied': /^released-too-much$/,
+  'deleted-before-committed': /^bucket-incomplete$/,
   'suspect-takes-part': /^(vote-forgotten|leader-incomplete|log-mismatch)$/,
 }
 

@@ -41,8 +41,10 @@ export async function hunt(
             builds: undefined,
             bug: name,
           })
-          if (problems.length === 0) continue
-          return said({ bug: name, what, seeds, by: [...new Set(problems.map((p) => p.name))] })
+          const by = new Set(problems.map((problem) => problem.name))
+          // The simulator also crashes if a planted bug names a method that is gone. No invariant has found anything then.
+          by.delete('broken')
+          if (by.size > 0) return said({ bug: name, what, seeds, by: [...by] })
         }
         return said({ bug: name, what, seeds: undefined, by: [] })
       }),
