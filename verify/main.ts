@@ -2,22 +2,31 @@
 //
 //   npm run verify                      every part, in full; takes hours
 //   npm run verify simulation clients   these parts
-//   npm run verify -- --sample          the bounded sample that CI runs
+//   npm run verify -- --sample          the bounded sample that CI runs; it writes no report
 //   npm run verify -- --list            the parts and their commands
+//   --report FILE                       the report (default: verify-report.md)
+//   --again                             also run the commands that have passed
 //
-// A failure does not stop the run. The last lines give the result and time of each command; the exit code is 0 only if all passed.
+// Each result goes into the report at once, with its commit. A run skips the commands that have passed on the same sources, so repeating
+// an interrupted run resumes it. With uncommitted changes, nothing is skipped or recorded. A failure does not stop the run. The exit code
+// is 0 only if no command failed. A command that this machine can't run is reported with the reason, and fails only in the sample.
 
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import path from 'node:path'
 import { commandLine } from '../tools/command-line.ts'
 import { type Command, type Part, PARTS } from './parts.ts'
+import { ReportFile } from './runner/report-file.ts'
+import type { Result, Step } from './runner/report.ts'
+import { type Outcome, runCommand } from './runner/run-command.ts'
+
+const ROOT = path.resolve(import.meta.dirname, '..')
 
 const { values: options, positionals: names } = commandLine(import.meta.filename, {
   allowPositionals: true,
   options: {
     sample: { type: 'boolean', default: false },
     list: { type: 'boolean', default: false },
+    report: { type: 'string', default: 'verify-report.md' },
+    again: { type: 'boolean', default: false },
   },
 })
 
@@ -28,37 +37,50 @@ const textOf = (command: Command): string =>
     return `npm run ${task}${more && ' -- '}`
   })
 
-async function passes([program, ...args]: Command): Promise<boolean> {
-  const child = spawn(program, args, {
-    cwd: path.resolve(import.meta.dirname, '..'),
-    stdio: ['ignore', 'inherit', 'inherit'],
-  })
-  const stop = (signal: NodeJS.Signals): void => {
-    child.once('exit', () => process.kill(process.pid, signal))
-    child.kill(signal)
+const stepOf = (part: Part, command: Command): Step => ({
+  suite: part.name,
+  command: textOf(command),
+})
+
+const report = new ReportFile({
+  root: ROOT,
+  file: path.resolve(options.report),
+  steps: PARTS.flatMap((part) => part.full.map((command) => stepOf(part, command))),
+})
+
+async function outcomeOf(step: Step, command: Command): Promise<Outcome> {
+  const run = (): Promise<Outcome> => runCommand(command, { cwd: ROOT, output: process.stdout })
+  if (options.sample) return run()
+  const earlier = options.again ? undefined : report.passOf(step)
+  if (earlier !== undefined) {
+    console.log(`passed earlier on commit ${earlier.commit}`)
+    return earlier
   }
-  process.once('SIGTERM', stop)
-  const [code] = (await once(child, 'exit')) as [number | null]
-  process.off('SIGTERM', stop)
-  return code === 0
+  const commit = report.cleanCommit()
+  const outcome = await run()
+  if (commit === undefined || !report.record({ ...step, commit, ...outcome })) {
+    console.log('This result is not in the report, because the sources differ from the commit.')
+  }
+  return outcome
 }
 
-async function run(parts: readonly Part[]): Promise<number> {
-  const results: string[] = []
-  let failed = 0
+async function runParts(parts: readonly Part[]): Promise<number> {
+  const lines: string[] = []
+  const counts: Record<Result, number> = { passed: 0, failed: 0, 'not runnable': 0 }
   for (const part of parts) {
     for (const command of commandsOf(part)) {
-      const title = `${part.name}: ${textOf(command)}`
+      const step = stepOf(part, command)
+      const title = `${step.suite}: ${step.command}`
       console.log(`=== ${title}`)
-      const startedMs = performance.now()
-      const passed = await passes(command)
-      const seconds = Math.round((performance.now() - startedMs) / 1000)
-      if (!passed) failed += 1
-      results.push(`${passed ? 'ok    ' : 'FAILED'} ${String(seconds).padStart(5)} s  ${title}`)
+      const { result, seconds, note } = await outcomeOf(step, command)
+      counts[options.sample && result === 'not runnable' ? 'failed' : result] += 1
+      const line = `${result.padEnd(12)} ${String(seconds).padStart(5)} s  ${title}`
+      lines.push(note === '' ? line : `${line} (${note})`)
     }
   }
-  console.log([...results, `${results.length - failed} passed, ${failed} failed`].join('\n'))
-  return failed === 0 ? 0 : 1
+  const skipped = counts['not runnable'] === 0 ? '' : `, ${counts['not runnable']} skipped`
+  console.log([...lines, `${counts.passed} passed, ${counts.failed} failed${skipped}`].join('\n'))
+  return counts.failed === 0 ? 0 : 1
 }
 
 function list(parts: readonly Part[]): number {
@@ -76,5 +98,5 @@ if (unknown.length > 0) {
   console.error(`no such part: ${unknown.join(', ')}. The parts are: ${known.join(', ')}`)
   process.exitCode = 2
 } else {
-  process.exitCode = options.list ? list(chosen) : await run(chosen)
+  process.exitCode = options.list ? list(chosen) : await runParts(chosen)
 }

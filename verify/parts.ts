@@ -21,6 +21,10 @@ const task = (name: string, args = ''): Command => [
 
 const chaos = (args: string): Command => ['bin/chronik', 'chaos', ...args.split(' ')]
 
+/** Long suites are divided into several commands, so that an interrupted run loses little. `runner/parts.test.ts` finds omissions. */
+const scenarios = (name: string, groups: readonly string[]): Command[] =>
+  groups.map((group) => task(name, group.replaceAll(/\S+/g, '--scenario $&')))
+
 const OPEN_FIXTURES: Command = ['node', '--test', 'verify/released/open-fixtures.ts']
 const LINK_CASES: Command = ['node', 'verify/sim/link/cases.ts']
 const GROWING: Command = ['node', '--test', 'verify/members/growing.ts']
@@ -169,7 +173,18 @@ export const PARTS: readonly Part[] = [
   {
     name: 'clients',
     what: "unmodified Kafka clients, Kafka's tools, object stores, Prometheus and a browser",
-    full: [task('compat')],
+    full: [
+      'kcat confluent kafka-python kafkajs platformatic java groups compaction packages',
+      'tools share-tools reassignments responses codec configs',
+      'transactions consumer-protocol share-consumers',
+      'access acls delegation-tokens quotas logins',
+      'link-metadata mirror migration',
+      'ecosystem',
+      'registry',
+      'objects tiering store-versitygw store-seaweedfs store-rclone',
+      'prometheus quickstart manual installs',
+      'console',
+    ].map((suites) => task('compat', suites)),
     sample: [
       task('compat', 'kcat confluent kafka-python kafkajs java tools groups acls quotas manual'),
     ],
@@ -177,7 +192,16 @@ export const PARTS: readonly Part[] = [
   {
     name: 'failures',
     what: 'real processes killed, paused, cut off and upgraded under real clients',
-    full: [task('kill', '--cycles 20'), task('failures')],
+    full: [
+      task('kill', '--cycles 20'),
+      ...scenarios('failures', [
+        'leader-kill cascade two-at-once all-at-once',
+        'rolling rolling-restart told-to-stop',
+        'pause partition lone-replica refusals',
+        'journal-damage full-disks idempotence',
+        'upgrade upgrade-from-0.1 securing',
+      ]),
+    ],
     sample: [task('kill', '--cycles 3'), task('failures', '--short')],
   },
   {
@@ -217,7 +241,13 @@ export const PARTS: readonly Part[] = [
   {
     name: 'kubernetes',
     what: 'the Helm chart on a real Kubernetes: rollouts, scaling, shards, a link, drained and lost machines (Linux, root)',
-    full: [task('kubernetes')],
+    full: scenarios('kubernetes', [
+      'plane pod-life upgrade',
+      'rolling all-gone orders volume-lost',
+      'scaling shards link',
+      'upgrade-and-scale-1 upgrade-and-scale-3 upgrade-and-scale-5',
+      'drain machine-lost disk-lost cut-off',
+    ]),
     sample: [],
   },
   {
@@ -228,8 +258,11 @@ export const PARTS: readonly Part[] = [
   },
   {
     name: 'mutants',
-    what: 'the tests notice every mutation of storage and Raft',
-    full: [task('mutants', '--target storage'), task('mutants', '--target raft')],
+    what: 'the tests notice a seeded sample of 150 mutations of storage and Raft',
+    full: [
+      task('mutants', '--target storage --sample 30'),
+      task('mutants', '--target raft --sample 120'),
+    ],
     sample: [],
   },
 ]

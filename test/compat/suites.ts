@@ -1,0 +1,70 @@
+// Every compatibility suite, in the order in which `npm run compat` runs them.
+
+import type { Suite } from './suite.ts'
+import { accessSuite } from './suites/access.ts'
+import { aclsSuite } from './suites/acls.ts'
+import { codecSuite } from './suites/codec.ts'
+import { compactionSuite } from './suites/compaction.ts'
+import { configsSuite } from './suites/configs.ts'
+import { consoleSuite } from './suites/console.ts'
+import { consumerProtocolSuite } from './suites/consumer-protocol.ts'
+import { delegationTokensSuite } from './suites/delegation-tokens.ts'
+import { ecosystemSuite } from './suites/ecosystem.ts'
+import { groupsSuite } from './suites/groups.ts'
+import { kcatSuite } from './suites/kcat.ts'
+import { installsSuite } from './suites/installs.ts'
+import { librarySuites } from './suites/libraries.ts'
+import { linkMetadataSuite } from './suites/link-metadata.ts'
+import { loginsSuite } from './suites/logins.ts'
+import { manualSuite } from './suites/manual.ts'
+import { migrationSuite } from './suites/migration.ts'
+import { mirrorSuite } from './suites/mirror.ts'
+import { objectsSuite } from './suites/objects.ts'
+import { packagesSuite } from './suites/packages.ts'
+import { prometheusSuite } from './suites/prometheus.ts'
+import { quotasSuite } from './suites/quotas.ts'
+import { quickstartSuite } from './suites/quickstart.ts'
+import { reassignmentsSuite } from './suites/reassignments.ts'
+import { registrySuite } from './suites/registry.ts'
+import { responsesSuite } from './suites/responses.ts'
+import { shareConsumersSuite } from './suites/share-consumers.ts'
+import { shareToolsSuite } from './suites/share-tools.ts'
+import { storeSuites } from './suites/stores.ts'
+import { tieringSuite } from './suites/tiering.ts'
+import { toolsSuite } from './suites/tools.ts'
+import { transactionsSuite } from './suites/transactions.ts'
+
+export const suites: readonly Suite[] = [
+  kcatSuite,
+  ...librarySuites,
+  toolsSuite,
+  shareToolsSuite,
+  reassignmentsSuite,
+  groupsSuite,
+  transactionsSuite,
+  consumerProtocolSuite,
+  shareConsumersSuite,
+  responsesSuite,
+  compactionSuite,
+  packagesSuite,
+  prometheusSuite,
+  quickstartSuite,
+  manualSuite,
+  codecSuite,
+  configsSuite,
+  accessSuite,
+  aclsSuite,
+  delegationTokensSuite,
+  quotasSuite,
+  loginsSuite,
+  linkMetadataSuite,
+  mirrorSuite,
+  migrationSuite,
+  ecosystemSuite,
+  registrySuite,
+  objectsSuite,
+  tieringSuite,
+  ...storeSuites,
+  consoleSuite,
+  installsSuite,
+]

@@ -1,0 +1,70 @@
+// The report on disk, and its relation to the checkout: a result counts only for the sources that produced it.
+
+import { spawnSync } from 'node:child_process'
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import path from 'node:path'
+import { formatReport, parseReport, type Row, rowOf, type Step, withRow } from './report.ts'
+
+export interface ReportFileOptions {
+  /** Of the git checkout. */
+  readonly root: string
+  readonly file: string
+  /** Every command of every part. */
+  readonly steps: readonly Step[]
+}
+
+export class ReportFile {
+  readonly #options: ReportFileOptions
+
+  constructor(options: ReportFileOptions) {
+    this.#options = options
+  }
+
+  /** The commit whose sources are checked out. Undefined with uncommitted changes, or outside a git checkout. */
+  cleanCommit(): string | undefined {
+    const head = this.#git('rev-parse', '--short=8', 'HEAD')
+    return head !== undefined && this.#isCurrent(head) ? head : undefined
+  }
+
+  /** The step's row, if the step has passed on the sources that are checked out. */
+  passOf(step: Step): Row | undefined {
+    const row = rowOf(this.#read(), step)
+    return row?.result === 'passed' && this.#isCurrent(row.commit) ? row : undefined
+  }
+
+  /** False if the sources have changed since the command began. Reads the file again, so that several runs can share it. */
+  record(row: Row): boolean {
+    if (!this.#isCurrent(row.commit)) return false
+    const rows = this.#read()
+    const commits = new Set([row, ...rows].map(({ commit }) => commit))
+    const current = new Set([...commits].filter((commit) => this.#isCurrent(commit)))
+    const isCurrent = (commit: string): boolean => current.has(commit)
+    const { file, steps } = this.#options
+    const staging = `${file}.${process.pid}`
+    writeFileSync(staging, formatReport(steps, withRow(rows, row, isCurrent), isCurrent))
+    renameSync(staging, file)
+    return true
+  }
+
+  #read(): Row[] {
+    const { file } = this.#options
+    return existsSync(file) ? parseReport(readFileSync(file, 'utf8')) : []
+  }
+
+  /** The report itself may differ, so that committing it keeps its results valid. */
+  #isCurrent(commit: string): boolean {
+    const { root, file } = this.#options
+    const report = path.relative(root, file)
+    const paths = report.startsWith('..') ? ['.'] : ['.', `:(exclude)${report}*`]
+    return (
+      this.#git('diff', '--name-only', commit, '--', ...paths) === '' &&
+      this.#git('ls-files', '--others', '--exclude-standard', '--', ...paths) === ''
+    )
+  }
+
+  /** Undefined if git fails: it is not installed, this is no checkout, or the commit is unknown. */
+  #git(...args: string[]): string | undefined {
+    const { status, stdout } = spawnSync('git', args, { cwd: this.#options.root, encoding: 'utf8' })
+    return status === 0 ? stdout.trim() : undefined
+  }
+}

@@ -1,0 +1,88 @@
+// The report of `npm run verify`: one row for each command. It is also the state from which an interrupted run resumes.
+
+import { markdownTable } from '../../tools/markdown.ts'
+
+const RESULTS = ['passed', 'failed', 'not runnable'] as const
+export type Result = (typeof RESULTS)[number]
+
+/** One command of a part. */
+export interface Step {
+  readonly suite: string
+  readonly command: string
+}
+
+export interface Row extends Step {
+  readonly commit: string
+  readonly result: Result
+  readonly seconds: number
+  /** Why the command failed, or why the machine can't run it. */
+  readonly note: string
+}
+
+/** Whether the checkout has the same sources as this commit. */
+export type IsCurrent = (commit: string) => boolean
+
+const HEAD = ['suite', 'command', 'commit', 'result', 'seconds', 'note']
+const NOT_RUN = 'not run'
+const FAILED_BEFORE = 'failed before on this commit: '
+
+export const rowOf = (rows: readonly Row[], step: Step): Row | undefined =>
+  rows.find(({ suite, command }) => suite === step.suite && command === step.command)
+
+/** A pass does not erase a failure on the same sources, because a test that fails once has found something. */
+export function withRow(rows: readonly Row[], row: Row, isCurrent: IsCurrent): Row[] {
+  const earlier = rowOf(rows, row)
+  const others = rows.filter((one) => one !== earlier)
+  if (row.result !== 'passed' || earlier === undefined || !isCurrent(earlier.commit)) {
+    return [...others, row]
+  }
+  const notes = { failed: FAILED_BEFORE + earlier.note, passed: earlier.note, 'not runnable': '' }
+  return [...others, { ...row, note: notes[earlier.result] }]
+}
+
+/** Rows of commands that are not among `steps` are dropped. */
+export function formatReport(
+  steps: readonly Step[],
+  rows: readonly Row[],
+  isCurrent: IsCurrent,
+): string {
+  const cells = steps.map((step) => {
+    const row = rowOf(rows, step)
+    const outcome =
+      row === undefined
+        ? ['', NOT_RUN, '', '']
+        : [row.commit, row.result, String(row.seconds), row.note]
+    return [step.suite, `\`${step.command}\``, ...outcome]
+  })
+  return [
+    '# Verification report',
+    `Written by \`npm run verify\`. ${summaryOf(steps, rows, isCurrent)}`,
+    `${markdownTable(HEAD, cells)}\n`,
+  ].join('\n\n')
+}
+
+function summaryOf(steps: readonly Step[], rows: readonly Row[], isCurrent: IsCurrent): string {
+  const current = steps
+    .flatMap((step) => rowOf(rows, step) ?? [])
+    .filter(({ commit }) => isCurrent(commit))
+  const count = (result: Result): number => current.filter((row) => row.result === result).length
+  const commit = current[0]?.commit
+  const where = commit === undefined ? '' : ` on commit ${commit}`
+  const counts = [
+    `${count('passed')} passed`,
+    `${count('failed')} failed`,
+    `${count('not runnable')} can't run on the machine`,
+    `${steps.length - current.length} have not run`,
+  ]
+  return `Of ${steps.length} commands${where}: ${counts.join(', ')}.`
+}
+
+export function parseReport(text: string): Row[] {
+  return text.split('\n').flatMap((line) => {
+    const cells = line.split(/(?<!\\)\|/).map((cell) => cell.trim().replaceAll('\\|', '|'))
+    const [, suite = '', quoted = '', commit = '', outcome, seconds, note = ''] = cells
+    const result = RESULTS.find((one) => one === outcome)
+    if (result === undefined) return []
+    return [{ suite, command: quoted.slice(1, -1), commit, result, seconds: Number(seconds), note }]
+  })
+}
