@@ -52,6 +52,8 @@ export const Level = {
   LINK: 14,
   /** The metadata holds what each link process could not copy. */
   LINK_REPORTS: 15,
+  /** A linked or restored batch keeps a maximum timestamp outside [-1, 2^53) in its header. */
+  WIDE_BATCH_HEADERS: 15,
 } as const
 
 export const KNOWN_LEVELS: LevelRange = { min: Level.FIRST, max: Level.LINK_REPORTS }

@@ -1,16 +1,16 @@
 // Tells which batches of one partition's `read_committed` fetch response belong to aborted transactions (KIP-98).
 
 import {
+  exactProducerIdAt,
   isControlAt,
   isTransactionalAt,
   lastOffsetAt,
-  producerIdAt,
 } from '../records/batch-header.ts'
 import { markerAt } from '../records/markers.ts'
 
 /** An entry of the response's list of aborted transactions. */
 export interface AbortedStart {
-  readonly producerId: number
+  readonly producerId: number | bigint
   readonly firstOffset: number
 }
 
@@ -18,7 +18,7 @@ export class AbortedFilter {
   /** Those that begin after the batches seen so far, the next one last. */
   readonly #ahead: AbortedStart[]
   /** The producers whose current transaction is aborted. */
-  readonly #producers = new Set<number>()
+  readonly #producers = new Set<number | bigint>()
 
   constructor(aborted: readonly AbortedStart[]) {
     this.#ahead = aborted.toSorted((a, b) => b.firstOffset - a.firstOffset)
@@ -32,9 +32,10 @@ export class AbortedFilter {
       this.#producers.add(this.#ahead.pop()!.producerId)
     }
     if (!isControlAt(bytes, at)) {
-      return isTransactionalAt(bytes, at) && this.#producers.has(producerIdAt(bytes, at))
+      return isTransactionalAt(bytes, at) && this.#producers.has(exactProducerIdAt(bytes, at))
     }
-    if (markerAt(bytes, at)?.committed === false) this.#producers.delete(producerIdAt(bytes, at))
+    if (markerAt(bytes, at)?.committed === false)
+      this.#producers.delete(exactProducerIdAt(bytes, at))
     return false
   }
 }

@@ -2,14 +2,25 @@
 // `chronik.restoring` accepts them, and it accepts nothing else, so the log end offset determines what comes next.
 
 import { isRestoring } from '../base/config/topic-configs.ts'
-import { crc32c } from '../base/crc32c.ts'
+import { Level } from '../base/format-level.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import * as header from '../records/batch-header.ts'
-import { hasTransactionalBatch, isOfTransactionAt, markerAt } from '../records/markers.ts'
+import {
+  copiedBatchesProblem,
+  hasWideTimestamps,
+  withClampedMaxTimestamp,
+} from '../records/copied-batches.ts'
+import { hasTransactionalBatch } from '../records/markers.ts'
 import { retireProducerIds } from '../records/retired-producer-ids.ts'
+import { WIDE_REFUSED } from '../records/validate.ts'
 import { rejectionErrorCode } from './errors.ts'
 import type { ProduceResult, ProduceTarget } from './produce.ts'
 import { LEVEL_REQUIRED } from './transactions/participant.ts'
+
+export interface CopyTarget extends Pick<ProduceTarget, 'log' | 'traffic'> {
+  /** The feature level whose formats may be written. */
+  readonly formatLevel: () => number
+}
 
 export interface RestoredRecords {
   /** Taken over. Whole batches that follow one another without a gap. */
@@ -20,7 +31,7 @@ export interface RestoredRecords {
 
 /** Where the log goes further they are there already, and `end` is its end. OFFSET_OUT_OF_RANGE: it does not go so far. */
 export function appendRestored(
-  target: ProduceTarget,
+  target: ProduceTarget & CopyTarget,
   { records, at }: RestoredRecords,
 ): ProduceResult {
   const { log, config, transactions } = target
@@ -41,16 +52,19 @@ export function appendRestored(
   if (!transactions.isEnabled && hasTransactionalBatch(batches)) {
     return refused(ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT, LEVEL_REQUIRED)
   }
+  if (target.formatLevel() < Level.WIDE_TIMESTAMPS && hasWideTimestamps(batches)) {
+    return refused(ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT, WIDE_REFUSED)
+  }
   // `chronik restore` does this too, for nodes of version 0.2.0. The command of that version does not.
   retireProducerIds(batches)
   return appendCopied(target, batches)
 }
 
 /** Appends batches of another log, which the caller has checked. */
-export function appendCopied(
-  target: Pick<ProduceTarget, 'log' | 'traffic'>,
-  batches: Uint8Array,
-): ProduceResult {
+export function appendCopied(target: CopyTarget, copied: Uint8Array): ProduceResult {
+  // Older followers can't journal such a header.
+  const batches =
+    target.formatLevel() < Level.WIDE_BATCH_HEADERS ? withClampedMaxTimestamp(copied) : copied
   const result = target.log.append(batches)
   if (result.kind === 'rejected') return refused(rejectionErrorCode(result.reason))
   target.traffic.producedBytes += batches.length
@@ -61,38 +75,6 @@ export function appendCopied(
 }
 
 const ACCEPTED = { kind: 'accepted', logAppendTimeMs: -1, voters: undefined } as const
-
-/** Undefined: the batches are intact, and contiguous from this offset on. */
-export function copiedBatchesProblem(bytes: Uint8Array, from: number): string | undefined {
-  let next = from
-  let at = 0
-  while (at < bytes.length) {
-    const length = header.wholeBatchBytesAt(bytes, at)
-    if (length === undefined || header.magicAt(bytes, at) !== header.MAGIC_V2) {
-      return `there is no whole batch for offset ${next}`
-    }
-    if (header.baseOffsetAt(bytes, at) !== next || header.lastOffsetDeltaAt(bytes, at) < 0) {
-      return `a batch does not begin at offset ${next}, where the one before it ends`
-    }
-    const crc = crc32c(bytes.subarray(at + header.ATTRIBUTES_AT, at + length))
-    if (crc !== header.crcAt(bytes, at)) return `the batch at offset ${next} has a wrong CRC`
-    if (isOfTransactionAt(bytes, at) && !isWellFormedTransactional(bytes, at)) {
-      return `the batch at offset ${next} is neither a transaction's records nor its marker`
-    }
-    next = header.nextOffsetAt(bytes, at)
-    at += length
-  }
-  return at === 0 ? 'there is no batch' : undefined
-}
-
-function isWellFormedTransactional(bytes: Uint8Array, at: number): boolean {
-  const producerId = header.producerIdAt(bytes, at)
-  if (!Number.isSafeInteger(producerId) || producerId < 0) return false
-  if (!header.isControlAt(bytes, at)) return true
-  const count = header.recordCountAt(bytes, at)
-  const isMarker = count === 1 && markerAt(bytes, at) !== undefined
-  return header.isTransactionalAt(bytes, at) && (count === 0 || isMarker)
-}
 
 function refused(error: ErrorCode, message: string | null = null): ProduceResult {
   return { kind: 'refused', error, message, recordErrors: [] }

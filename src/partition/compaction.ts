@@ -279,7 +279,7 @@ export function compactBatch(
   // Only what this pass has looked at was met by it.
   const horizonMs =
     options.deleteHorizons === true && last < newest.upTo
-      ? options.now + options.deleteRetentionMs
+      ? horizonOf(options.now, options.deleteRetentionMs)
       : undefined
   let tombstonesRemovedBelow = 0
   const keep = (record: FilterRecord): boolean => {
@@ -324,10 +324,13 @@ function compactMarker(
   if (fate === 'goes') {
     return { ...same, bytes: undefined, kept: 0, tombstonesRemovedBelow: asOffset(same.last + 1) }
   }
-  const deleteHorizonMs = Math.min(now + deleteRetentionMs, Number.MAX_SAFE_INTEGER)
+  const deleteHorizonMs = horizonOf(now, deleteRetentionMs)
   const bytes = markerWithHorizon(chunk, at, deleteHorizonMs)
   return { ...same, bytes, deleteHorizonMs, saysMore: true }
 }
+
+const horizonOf = (nowMs: number, deleteRetentionMs: number): number =>
+  Math.min(nowMs + deleteRetentionMs, Number.MAX_SAFE_INTEGER)
 
 function unchanged(chunk: Uint8Array, at: number): CompactedBatch {
   const records = header.recordCountAt(chunk, at)

@@ -4,6 +4,7 @@
 import { unreachable } from '../base/assert.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
+import { BadBatchError } from '../records/read.ts'
 import type { AppendRejection, CommitOutcome } from '../replicated/replicated-log.ts'
 import { StoreError } from '../storage/store.ts'
 
@@ -44,6 +45,8 @@ export function barrierErrorCode(outcome: CommitOutcome): ErrorCode {
 export function storeErrorCode(error: unknown): ErrorCode {
   // Clients ask again. Nobody may be told that what is out of reach does not exist.
   if (error instanceof ObjectStoreError) return ErrorCode.KAFKA_STORAGE_ERROR
+  // A copied batch whose records can't be decoded.
+  if (error instanceof BadBatchError) return ErrorCode.CORRUPT_MESSAGE
   if (!(error instanceof StoreError)) throw error
   switch (error.code) {
     case 'offset-out-of-range':

@@ -12,9 +12,10 @@ import {
 import type { Clock } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { BATCH_HEADER_BYTES, nextOffsetAt, batchBytesAt } from '../records/batch-header.ts'
+import { copiedBatchesProblem } from '../records/copied-batches.ts'
 import { fillerBatch, isFillerAt } from '../records/filler.ts'
 import { buildMarker } from '../records/markers.ts'
-import { appendCopied, copiedBatchesProblem } from './append-restored.ts'
+import { appendCopied, type CopyTarget } from './append-restored.ts'
 import { barrierErrorCode, commitErrorCode } from './errors.ts'
 import type { ProduceRefused, ProduceTarget } from './produce.ts'
 
@@ -36,7 +37,7 @@ export interface LinkedResult {
   readonly end: number
 }
 
-interface LinkedLogOptions extends Pick<ProduceTarget, 'log' | 'producers' | 'traffic'> {
+interface LinkedLogOptions extends CopyTarget, Pick<ProduceTarget, 'producers'> {
   readonly topic: string
   readonly index: number
   readonly clock: Clock

@@ -234,7 +234,8 @@ async function newestByTime(records: SearchableRecords, end: Offset): Promise<Hi
     if (best === undefined) none = timestampMs
   }
   while (best.timestampMs + 1 < none) {
-    const timestampMs = Math.floor((best.timestampMs + 1 + none) / 2)
+    // The sum of two timestamps may not be a safe integer.
+    const timestampMs = best.timestampMs + Math.ceil((none - best.timestampMs - 1) / 2)
     const hit = await firstAtOrAfter(records, timestampMs, end)
     if (hit === undefined) none = timestampMs
     else best = hit

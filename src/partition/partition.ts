@@ -71,6 +71,7 @@ export class Partition {
   readonly transactions: PartitionTransactions
   readonly stable: StableRecords
   readonly linked: LinkedLog
+  readonly formatLevel: () => number
   readonly traffic: Traffic = { producedBytes: 0, producedRecords: 0, fetchedBytes: 0 }
   readonly #clock: Env['clock']
   readonly #abortedIndex: AbortedIndex
@@ -87,6 +88,7 @@ export class Partition {
     this.log = options.log
     this.older = options.older
     this.config = options.config
+    this.formatLevel = options.formatLevel
     this.#clock = options.env.clock
     this.#oldSegments = new OldSegments(options.log, options.env.clock, options.older)
     const { log, older, rebuilds, formatLevel } = options
@@ -107,6 +109,7 @@ export class Partition {
     this.stable = stable
     this.linked = new LinkedLog({
       ...{ topic: this.topic, index: this.index, log, clock, producers, traffic: this.traffic },
+      formatLevel,
       link: options.link ?? (() => undefined),
       advanceLogStart: (to) => this.#advanceLogStart(asOffset(to)),
     })

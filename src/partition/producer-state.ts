@@ -192,7 +192,8 @@ export class ProducerState {
     if (!isTransactional && recordCountAt(bytes, at) > 0) {
       this.ledger.addRecords(nextOffsetAt(bytes, at))
     }
-    if (producerId < 0) return
+    // An id beyond 2^53 comes from a copied batch. Produce refuses such ids, so no sequence is ever compared with this one.
+    if (producerId < 0 || producerId > Number.MAX_SAFE_INTEGER) return
     const producerEpoch = producerEpochAt(bytes, at)
     const isControl = isControlAt(bytes, at)
     const isSequenceUnknown = isControl && !this.knowsSequence(producerId, producerEpoch)
@@ -251,6 +252,8 @@ export class ProducerState {
   }
 
   restore(entry: ProducerEntry): void {
+    // Earlier versions kept the rounded ids of copied batches.
+    if (!Number.isSafeInteger(entry.producerId)) return
     this.#entries.set(entry.producerId, entry)
   }
 

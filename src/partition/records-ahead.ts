@@ -5,7 +5,7 @@
 
 import { asOffset, type Offset } from '../base/brand.ts'
 import * as header from '../records/batch-header.ts'
-import { recordsWithoutHeaders } from '../records/read.ts'
+import { BadBatchError, recordsWithoutHeaders } from '../records/read.ts'
 import type { StoredBytes } from '../storage/store.ts'
 import { readAnywhere, type WholeLog } from './whole-log.ts'
 
@@ -54,8 +54,14 @@ function hasRecordFrom(bytes: Uint8Array, at: number, from: Offset): boolean {
   const base = header.baseOffsetAt(bytes, at)
   if (count === 0) return false
   if (base >= from || header.lastOffsetAt(bytes, at) - base + 1 === count) return true
-  for (const { offset } of recordsWithoutHeaders(bytes, at)) {
-    if (offset >= from) return true
+  try {
+    for (const { offset } of recordsWithoutHeaders(bytes, at)) {
+      if (offset >= from) return true
+    }
+    return false
+  } catch (error) {
+    if (!(error instanceof BadBatchError)) throw error
+    // A copied batch that can't be decoded is served as it is, as Kafka does.
+    return true
   }
-  return false
 }

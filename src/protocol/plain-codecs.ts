@@ -58,6 +58,7 @@ export const SCALARS: { readonly [K in FixedKind]: ValueCodec } = {
   int64: fixed(8, 'int64', 'int64'),
   int64OrMax: fixed(8, 'int64OrMax', 'int64OrMax'),
   int64Clamped: fixed(8, 'int64Clamped', 'int64'),
+  int64Exact: fixed(8, 'int64Exact', 'int64Exact'),
   uint16: fixed(2, 'uint16', 'uint16'),
   uint32: fixed(4, 'uint32', 'uint32'),
   float64: fixed(8, 'float64', 'float64'),

@@ -133,6 +133,11 @@ export class Reader {
     return Math.max(Number.MIN_SAFE_INTEGER, Math.min(value, Number.MAX_SAFE_INTEGER))
   }
 
+  int64Exact(): number | bigint {
+    const value = this.#rounded64()
+    return Number.isSafeInteger(value) ? value : this.#bytes.readBigInt64BE(this.#position - 8)
+  }
+
   #rounded64(): number {
     const at = this.#take(8)
     const high = this.#int32At(at)

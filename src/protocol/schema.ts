@@ -12,6 +12,7 @@ export type ScalarKind =
   | 'int64'
   | 'int64OrMax'
   | 'int64Clamped'
+  | 'int64Exact'
   | 'uint16'
   | 'uint32'
   | 'float64'
@@ -107,12 +108,14 @@ export const bool: Type<boolean> = { kind: 'bool' }
 export const int8: Type<number> = { kind: 'int8' }
 export const int16: Type<number> = { kind: 'int16' }
 export const int32: Type<number> = { kind: 'int32' }
-/** A safe integer; anything beyond ±2⁵³ is refused. */
+/** A safe integer; anything beyond ±2⁵³ makes the whole message invalid. For what only Chronik writes, and for a message about one id. */
 export const int64: Type<number> = { kind: 'int64' }
 /** A safe integer, or `INT64_MAX` for Kafka's `Long.MAX_VALUE`. */
 export const int64OrMax: Type<number> = { kind: 'int64OrMax' }
-/** A safe integer; what clients send beyond is read as the nearest, for what is only compared with offsets and times that there are. */
+/** A safe integer; a value beyond is read as the nearest one. For offsets, times and sizes from another system. */
 export const int64Clamped: Type<number> = { kind: 'int64Clamped' }
+/** A bigint beyond the safe integers, else a number. For ids from another system that must stay distinct. */
+export const int64Exact: Type<number | bigint> = { kind: 'int64Exact' }
 export const uint16: Type<number> = { kind: 'uint16' }
 export const uint32: Type<number> = { kind: 'uint32' }
 export const float64: Type<number> = { kind: 'float64' }

@@ -84,6 +84,13 @@ export class Writer {
     this.#put32(at + 4, -1)
   }
 
+  int64Exact(value: number | bigint): void {
+    if (typeof value !== 'bigint') return this.int64(value)
+    if (BigInt.asIntN(64, value) !== value) this.fail(`${value} does not fit 64 bits`)
+    const at = this.#room(8)
+    this.#buffer.writeBigInt64BE(value, at)
+  }
+
   float64(value: number): void {
     if (typeof value !== 'number') this.fail(`${String(value)} is not a number`)
     const at = this.#room(8)

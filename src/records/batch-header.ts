@@ -53,16 +53,16 @@ export function int32At(bytes: Uint8Array, at: number): number {
   return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!
 }
 
-/**
- * Exact within ±(2^53 − 1). Anything beyond comes out rounded and is no safe integer, so `Number.isSafeInteger` tells;
- * a batch is checked for that once, when it comes in.
- */
+/** Exact within ±(2^53 − 1). Anything beyond comes out rounded and is no safe integer, so `Number.isSafeInteger` tells. */
 export function int64At(bytes: Uint8Array, at: number): number {
   const high = int32At(bytes, at)
   const low = int32At(bytes, at + 4)
   // Without floating-point arithmetic, V8 need not box a small value.
   return high === low >> 31 ? low : high * 0x1_0000_0000 + (low >>> 0)
 }
+
+export const bigInt64At = (bytes: Uint8Array, at: number): bigint =>
+  (BigInt(int32At(bytes, at)) << 32n) | BigInt(int32At(bytes, at + 4) >>> 0)
 
 export function putInt16(bytes: Uint8Array, at: number, value: number): void {
   bytes[at] = value >> 8
@@ -128,13 +128,25 @@ export const nextOffsetAt = (bytes: Uint8Array, at: number): Offset =>
 export const baseTimestampAt = (bytes: Uint8Array, at: number): number =>
   int64At(bytes, at + BASE_TIMESTAMP_AT)
 
-/** Milliseconds since 1970; -1 where the batch holds no timestamp. */
-export const maxTimestampAt = (bytes: Uint8Array, at: number): number =>
-  int64At(bytes, at + MAX_TIMESTAMP_AT)
+/**
+ * Milliseconds since 1970; -1 where the batch holds no timestamp. A batch of another log may have any int64 there, and the journal, the
+ * indexes and the manifests hold only what a produced batch can have. So the value is clamped to [-1, 2^53 − 1].
+ */
+export function maxTimestampAt(bytes: Uint8Array, at: number): number {
+  const ms = int64At(bytes, at + MAX_TIMESTAMP_AT)
+  if (ms < NO_TIMESTAMP) return NO_TIMESTAMP
+  return ms > Number.MAX_SAFE_INTEGER ? Number.MAX_SAFE_INTEGER : ms
+}
 
-/** -1 when the producer is not idempotent. */
+/** -1 when the producer is not idempotent. Rounded beyond ±2^53, which only a batch of another log can be. */
 export const producerIdAt = (bytes: Uint8Array, at: number): number =>
   int64At(bytes, at + PRODUCER_ID_AT)
+
+/** A bigint only beyond the safe integers, so equal ids are the same key of a map. */
+export function exactProducerIdAt(bytes: Uint8Array, at: number): number | bigint {
+  const producerId = producerIdAt(bytes, at)
+  return Number.isSafeInteger(producerId) ? producerId : bigInt64At(bytes, at + PRODUCER_ID_AT)
+}
 
 export const producerEpochAt = (bytes: Uint8Array, at: number): number =>
   int16At(bytes, at + PRODUCER_EPOCH_AT)

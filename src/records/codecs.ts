@@ -62,6 +62,12 @@ export function decompress(
   }
 }
 
+/** Also accepts what only Kafka's reader does. */
+export function decompressAsKafka(codec: Codec, bytes: Uint8Array, maxBytes: number): Decompressed {
+  const strict = decompress(codec, bytes, maxBytes)
+  return strict.kind === 'corrupt' ? decompress(codec, bytes, maxBytes, 'lenient') : strict
+}
+
 /** `level` as in Kafka's `compression.gzip.level` and `compression.zstd.level`; each codec's default without it. */
 export function compress(codec: Codec, bytes: Uint8Array, level?: number): Uint8Array {
   switch (codec) {

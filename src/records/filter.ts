@@ -7,9 +7,9 @@ import { asOffset, type Offset } from '../base/brand.ts'
 import * as header from './batch-header.ts'
 import { sealBatch } from './build.ts'
 import { codecOf, compress, TAKEN_UNCOMPRESSED_BYTES_MAX } from './codecs.ts'
-import { BadBatchError, payloadCursor } from './read.ts'
+import { BadBatchError, offsetDeltaOf, payloadCursor } from './read.ts'
 import { RecordCursor } from './record-cursor.ts'
-import { exactTimestamp, recordTimestamp } from './timestamps.ts'
+import { appendTimeAt, exactTimestamp, recordTimestamp } from './timestamps.ts'
 import { endOfVarint, putVarint, varintBytes, wideVarlong } from './varint.ts'
 
 export interface FilterRecord {
@@ -50,24 +50,24 @@ export function filterBatch(
   const cursor = payloadCursor(bytes, at, TAKEN_UNCOMPRESSED_BYTES_MAX)
   const baseOffset = header.baseOffsetAt(bytes, at)
   const baseTimestampMs = header.baseTimestampAt(bytes, at)
-  const appendTime = header.isLogAppendTimeAt(bytes, at)
-  const appendTimeMs = header.maxTimestampAt(bytes, at)
+  const appendTimeMs = appendTimeAt(bytes, at)
   const kept: Uint8Array[] = []
   let records = 0
   let tombstones = 0
   let maxTimestampMs: number = header.NO_TIMESTAMP
   for (let from = cursor.at; cursor.next(); from = cursor.at, records++) {
-    const timestampMs = appendTime
-      ? appendTimeMs
-      : recordTimestamp(cursor, baseTimestampMs, bytes, at)
+    const timestampMs = appendTimeMs ?? recordTimestamp(cursor, baseTimestampMs, bytes, at)
     const key =
       cursor.keyBytes < 0
         ? null
         : cursor.bytes.subarray(cursor.keyAt, cursor.keyAt + cursor.keyBytes)
-    const offset = asOffset(baseOffset + cursor.offsetDelta)
+    const offset = asOffset(baseOffset + offsetDeltaOf(cursor, records, bytes, at))
     const hasValue = cursor.valueBytes >= 0
     if (!keep({ offset, timestampMs, key, hasValue })) continue
-    kept.push(cursor.bytes.subarray(from, cursor.at))
+    const record = cursor.bytes.subarray(from, cursor.at)
+    // Once the batch has lost records, only its deltas tell their offsets.
+    const delta = offset - baseOffset
+    kept.push(delta === cursor.offsetDelta ? record : withOffsetDelta(record, delta))
     if (!hasValue) tombstones += 1
     maxTimestampMs = Math.max(maxTimestampMs, timestampMs)
   }
@@ -83,7 +83,7 @@ export function filterBatch(
   if (kept.length === 0) return { batch: undefined, records, kept: 0, tombstones }
   const head = headOf(bytes, at)
   header.putInt32(head, header.RECORD_COUNT_AT, kept.length)
-  header.putInt64(head, header.MAX_TIMESTAMP_AT, maxTimestampMs)
+  if (appendTimeMs === undefined) header.putInt64(head, header.MAX_TIMESTAMP_AT, maxTimestampMs)
   const stored = horizonMs === undefined ? kept : rebased(head, kept, horizonMs)
   const codec = codecOf(header.codecIdAt(bytes, at)) ?? 'none'
   const batch = sealBatch(head, compress(codec, Buffer.concat(stored)))
@@ -109,10 +109,10 @@ function rebased(
   horizonMs: number,
 ): Uint8Array[] {
   const moved = records.map((record) => {
-    const cursor = new RecordCursor(record, 0, record.length)
+    const cursor = new RecordCursor(record, 0, record.length, 'lenient')
     cursor.next()
     const delta = exactTimestamp(cursor, head, 0) - BigInt(horizonMs)
-    return withTimestampDelta(record, wideVarlong(BigInt.asIntN(64, delta)))
+    return withTimestampDelta(record, BigInt.asIntN(64, delta))
   })
   header.putInt64(head, header.BASE_TIMESTAMP_AT, horizonMs)
   const attributes = header.attributesAt(head, 0) | header.DELETE_HORIZON_BIT
@@ -120,16 +120,28 @@ function rebased(
   return moved
 }
 
-/** A record: its length, attributes, timestamp delta, and the rest. */
-function withTimestampDelta(record: Uint8Array, timestampDelta: Uint8Array): Uint8Array {
-  const attributesAt = endOfVarint(record, 0)
-  const rest = record.subarray(endOfVarint(record, attributesAt + 1))
-  const length = 1 + timestampDelta.length + rest.length
+/** A record: its length, attributes, timestamp delta, offset delta, and the rest. */
+const timestampDeltaAt = (record: Uint8Array): number => endOfVarint(record, 0) + 1
+
+function withTimestampDelta(record: Uint8Array, delta: bigint): Uint8Array {
+  return withVarint(record, timestampDeltaAt(record), delta)
+}
+
+function withOffsetDelta(record: Uint8Array, delta: number): Uint8Array {
+  return withVarint(record, endOfVarint(record, timestampDeltaAt(record)), BigInt(delta))
+}
+
+/** A copy of the record with another value for the varint or varlong at `at`. */
+function withVarint(record: Uint8Array, at: number, value: bigint): Uint8Array {
+  const before = record.subarray(endOfVarint(record, 0), at)
+  const varint = wideVarlong(value)
+  const rest = record.subarray(endOfVarint(record, at))
+  const length = before.length + varint.length + rest.length
   const bytes = new Uint8Array(varintBytes(length) + length)
-  let at = putVarint(bytes, 0, length)
-  bytes[at++] = record[attributesAt]!
-  bytes.set(timestampDelta, at)
-  bytes.set(rest, at + timestampDelta.length)
+  const to = putVarint(bytes, 0, length)
+  bytes.set(before, to)
+  bytes.set(varint, to + before.length)
+  bytes.set(rest, to + before.length + varint.length)
   return bytes
 }
 

@@ -1,21 +1,24 @@
 // Reads the records out of batches: for the client's consumer, for state machines that replay their log, and for dumps.
+// A linked log holds whatever its source stored, so this reads every batch that Kafka's reader does (repair.ts lists the liberties).
 
 import { asOffset, type Offset } from '../base/brand.ts'
 import * as header from './batch-header.ts'
 import {
   codecOf,
-  decompress,
+  decompressAsKafka,
   TAKEN_UNCOMPRESSED_BYTES_MAX,
   UNCOMPRESSED_BYTES_MAX,
 } from './codecs.ts'
 import { RecordCursor, type RecordHeader } from './record-cursor.ts'
-import { recordTimestamp } from './timestamps.ts'
+import { appendTimeAt, exactTimestamp, recordTimestamp } from './timestamps.ts'
 
 /** Keys, values and headers share the memory of the batch, or of its decompressed form. */
 export interface LogRecord {
   readonly offset: Offset
-  /** Milliseconds since 1970; -1 where there is none. In a LogAppendTime batch, the broker's. */
+  /** Milliseconds since 1970; -1 where there is none. In a LogAppendTime batch, the broker's. Clamped to the safe integers. */
   readonly timestampMs: number
+  /** Present only where `timestampMs` was clamped. */
+  readonly exactTimestamp?: bigint
   readonly key: Uint8Array | null
   readonly value: Uint8Array | null
   readonly headers: readonly RecordHeader[]
@@ -68,10 +71,14 @@ function* readRecords(
 ): Generator<LogRecord, void, void> {
   const baseOffset = header.baseOffsetAt(bytes, at)
   const baseTimestampMs = header.baseTimestampAt(bytes, at)
-  const appendTimeMs = header.isLogAppendTimeAt(bytes, at)
-    ? header.maxTimestampAt(bytes, at)
-    : undefined
+  const appendTimeMs = appendTimeAt(bytes, at)
   const cursor = payloadCursor(bytes, at, maxBytes)
+  if (!Number.isSafeInteger(baseOffset) || !Number.isSafeInteger(header.nextOffsetAt(bytes, at))) {
+    const exact = header.bigInt64At(bytes, at + header.BASE_OFFSET_AT)
+    throw new BadBatchError(
+      `the batch at offset ${exact} lies beyond offset 2^53, the limit of Chronik`,
+    )
+  }
   let count = 0
   for (let parts = 0; cursor.next(); count++) {
     parts += 1 + cursor.headerCount
@@ -80,13 +87,15 @@ function* readRecords(
         `the batch at offset ${baseOffset} has more than ${partsMax} records and headers`,
       )
     }
-    yield {
-      offset: asOffset(baseOffset + cursor.offsetDelta),
+    const record = {
+      offset: asOffset(baseOffset + offsetDeltaOf(cursor, count, bytes, at)),
       timestampMs: appendTimeMs ?? recordTimestamp(cursor, baseTimestampMs, bytes, at),
       key: part(cursor.bytes, cursor.keyAt, cursor.keyBytes),
       value: part(cursor.bytes, cursor.valueAt, cursor.valueBytes),
       headers: withHeaders && cursor.headerCount > 0 ? cursor.headers() : NO_HEADERS,
     }
+    const mayBeClamped = Math.abs(record.timestampMs) === Number.MAX_SAFE_INTEGER
+    yield mayBeClamped ? withExactTimestamp(record, cursor, bytes, at) : record
   }
   if (cursor.fault !== undefined) {
     throw new BadBatchError(`batch at offset ${baseOffset}, record ${count}: ${cursor.fault}`)
@@ -97,6 +106,33 @@ function* readRecords(
       `the batch at offset ${baseOffset} has ${count} records, but declares ${declared}`,
     )
   }
+}
+
+/**
+ * Of the cursor's record, the `index`th of the batch at `at`. Kafka stores an uncompressed batch without checking its offset deltas. The
+ * result always lies within the batch, or compaction would take a record for newer than those of later batches.
+ */
+export function offsetDeltaOf(
+  cursor: RecordCursor,
+  index: number,
+  bytes: Uint8Array,
+  at: number,
+): number {
+  const last = header.lastOffsetDeltaAt(bytes, at)
+  const isDense = header.recordCountAt(bytes, at) === last + 1
+  return Math.min(Math.max(isDense ? index : cursor.offsetDelta, index), last)
+}
+
+function withExactTimestamp(
+  record: LogRecord,
+  cursor: RecordCursor,
+  bytes: Uint8Array,
+  at: number,
+): LogRecord {
+  const exact = header.isLogAppendTimeAt(bytes, at)
+    ? header.bigInt64At(bytes, at + header.MAX_TIMESTAMP_AT)
+    : exactTimestamp(cursor, bytes, at)
+  return exact === BigInt(record.timestampMs) ? record : { ...record, exactTimestamp: exact }
 }
 
 /** The records of concatenated whole batches; control batches are left out. Throws BadBatchError as `recordsOf`. */
@@ -118,10 +154,10 @@ export function payloadCursor(bytes: Uint8Array, at: number, maxBytes: number): 
       `the batch has the unknown compression codec ${header.codecIdAt(bytes, at)}`,
     )
   const from = at + header.BATCH_HEADER_BYTES
-  if (codec === 'none') return new RecordCursor(bytes, from, at + length)
-  const payload = decompress(codec, bytes.subarray(from, at + length), maxBytes)
+  if (codec === 'none') return new RecordCursor(bytes, from, at + length, 'lenient')
+  const payload = decompressAsKafka(codec, bytes.subarray(from, at + length), maxBytes)
   if (payload.kind !== 'ok') throw new BadBatchError(payload.message)
-  return new RecordCursor(payload.bytes, 0, payload.bytes.length)
+  return new RecordCursor(payload.bytes, 0, payload.bytes.length, 'lenient')
 }
 
 function part(bytes: Uint8Array, at: number, length: number): Uint8Array | null {

@@ -55,7 +55,7 @@ function repairedHead(batch: Uint8Array, { timestampType }: ValidationRules): Ui
     header.DELETE_HORIZON_BIT | (timestampType === 'CreateTime' ? header.TIMESTAMP_TYPE_BIT : 0)
   header.putInt16(head, header.ATTRIBUTES_AT, header.attributesAt(head, 0) & ~cleared)
   // The append computes the true maximum.
-  if (!Number.isSafeInteger(header.maxTimestampAt(head, 0))) {
+  if (!Number.isSafeInteger(header.int64At(head, header.MAX_TIMESTAMP_AT))) {
     header.putInt64(head, header.MAX_TIMESTAMP_AT, header.NO_TIMESTAMP)
   }
   const producerId = header.producerIdAt(head, 0)

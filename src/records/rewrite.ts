@@ -26,8 +26,8 @@ export function setTimestamps(
   const wanted = appendTime
     ? attributes | header.TIMESTAMP_TYPE_BIT
     : attributes & ~header.TIMESTAMP_TYPE_BIT
-  if (wanted === attributes && header.maxTimestampAt(bytes, at) === timestamps.maxTimestampMs)
-    return
+  const maxTimestampMs = header.int64At(bytes, at + header.MAX_TIMESTAMP_AT)
+  if (wanted === attributes && maxTimestampMs === timestamps.maxTimestampMs) return
   header.putInt16(bytes, at + header.ATTRIBUTES_AT, wanted)
   header.putInt64(bytes, at + header.MAX_TIMESTAMP_AT, timestamps.maxTimestampMs)
   putCrc(bytes, at)
@@ -53,7 +53,7 @@ export function setProducer(bytes: Uint8Array, at: number, producer: ProducerSta
   putCrc(bytes, at)
 }
 
-function putCrc(bytes: Uint8Array, at: number): void {
+export function putCrc(bytes: Uint8Array, at: number): void {
   const end = at + header.batchBytesAt(bytes, at)
   header.putInt32(bytes, at + header.CRC_AT, crc32c(bytes.subarray(at + header.ATTRIBUTES_AT, end)))
 }

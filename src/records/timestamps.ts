@@ -1,7 +1,13 @@
 // Record timestamps may be any int64, and consumers get them back exactly. Chronik itself (time index, retention, ListOffsets, the
 // maximum in a batch's header) sees one beyond ±2^53 as the nearest safe integer.
 
-import { BASE_TIMESTAMP_AT } from './batch-header.ts'
+import {
+  BASE_TIMESTAMP_AT,
+  bigInt64At,
+  int64At,
+  isLogAppendTimeAt,
+  MAX_TIMESTAMP_AT,
+} from './batch-header.ts'
 import type { RecordCursor } from './record-cursor.ts'
 
 /** The sum of two numbers below this is exact. */
@@ -9,6 +15,21 @@ const EXACT_BELOW = 2 ** 52
 
 /** Whether a base timestamp or a delta can be added as a number. */
 export const isNarrow = (ms: number): boolean => ms < EXACT_BELOW && ms > -EXACT_BELOW
+
+/** Whether a record with this base timestamp and delta needs `Level.WIDE_TIMESTAMPS`. */
+export function isWide(baseMs: number, deltaMs: number): boolean {
+  const { isSafeInteger } = Number
+  return !(isSafeInteger(baseMs) && isSafeInteger(deltaMs) && isSafeInteger(baseMs + deltaMs))
+}
+
+const nearestSafe = (ms: number): number =>
+  Math.max(Number.MIN_SAFE_INTEGER, Math.min(ms, Number.MAX_SAFE_INTEGER))
+
+/** The timestamp of every record of a LogAppendTime batch; undefined for a CreateTime batch. */
+export function appendTimeAt(bytes: Uint8Array, at: number): number | undefined {
+  if (!isLogAppendTimeAt(bytes, at)) return undefined
+  return nearestSafe(int64At(bytes, at + MAX_TIMESTAMP_AT))
+}
 
 /** Of the cursor's record, in the batch at `at` whose base timestamp is `baseMs` as `baseTimestampAt` gives it. */
 export function recordTimestamp(
@@ -19,12 +40,11 @@ export function recordTimestamp(
 ): number {
   const delta = cursor.timestampDelta
   if (isNarrow(baseMs) && isNarrow(delta)) return baseMs + delta
-  const rounded = Number(exactTimestamp(cursor, bytes, at))
-  return Math.max(Number.MIN_SAFE_INTEGER, Math.min(rounded, Number.MAX_SAFE_INTEGER))
+  return nearestSafe(Number(exactTimestamp(cursor, bytes, at)))
 }
 
 /** Base plus delta wraps around, as in Java: the delta between the two ends of the range does not fit in 64 bits. */
 export function exactTimestamp(cursor: RecordCursor, bytes: Uint8Array, at: number): bigint {
-  const base = new DataView(bytes.buffer, bytes.byteOffset).getBigInt64(at + BASE_TIMESTAMP_AT)
+  const base = bigInt64At(bytes, at + BASE_TIMESTAMP_AT)
   return BigInt.asIntN(64, base + cursor.exactTimestampDelta)
 }

@@ -274,16 +274,15 @@ test('every malformed record is refused', () => {
       /64 bits/,
     ],
   ]
+  const readByKafka = ['key length -2', 'value length -2', 'varint above 32 bits']
   for (const [name, payload, match] of cases) {
     for (const codec of CODECS) {
       const result = validateProduced(handmade(payload, 1, codec), RULES)
       assert(result.kind === 'invalid', `${name}, ${codec}`)
       assert.match(result.message, match, `${name}, ${codec}`)
-      assert.throws(
-        () => [...recordsOf(handmade(payload, 1, codec), 0)],
-        match,
-        `${name}, ${codec}`,
-      )
+      const read = () => [...recordsOf(handmade(payload, 1, codec), 0)]
+      if (readByKafka.includes(name)) assert.equal(read().length, 1)
+      else assert.throws(read, match, `${name}, ${codec}`)
     }
   }
   assert.equal(validateProduced(handmade([12, 0, 0, 0, 1, 1, 0]), RULES).kind, 'valid')

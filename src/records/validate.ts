@@ -8,7 +8,7 @@ import { crc32c } from '../base/crc32c.ts'
 import * as header from './batch-header.ts'
 import { codecOf, decompress, type Codec } from './codecs.ts'
 import { RecordCursor } from './record-cursor.ts'
-import { isNarrow, recordTimestamp } from './timestamps.ts'
+import { isNarrow, isWide, recordTimestamp } from './timestamps.ts'
 
 export interface ValidationRules {
   readonly nowMs: number
@@ -185,17 +185,12 @@ function checkProducer(bytes: Uint8Array): InvalidBatch | undefined {
 }
 
 function checkMaxTimestamp(bytes: Uint8Array): InvalidBatch | undefined {
-  return Number.isSafeInteger(header.maxTimestampAt(bytes, 0))
+  return Number.isSafeInteger(header.int64At(bytes, header.MAX_TIMESTAMP_AT))
     ? undefined
     : invalid('INVALID_TIMESTAMP', 'the maximum timestamp of the batch is out of range')
 }
 
-function isWide(baseMs: number, deltaMs: number): boolean {
-  const { isSafeInteger } = Number
-  return !(isSafeInteger(baseMs) && isSafeInteger(deltaMs) && isSafeInteger(baseMs + deltaMs))
-}
-
-const WIDE_REFUSED =
+export const WIDE_REFUSED =
   'a timestamp is out of range: values beyond ±2^53 need a later feature level; run "chronik cluster upgrade"'
 
 function checkRecords(bytes: Uint8Array, rules: ValidationRules): ValidBatch | InvalidBatch {
@@ -257,7 +252,7 @@ function checkRecords(bytes: Uint8Array, rules: ValidationRules): ValidBatch | I
     decompressed: codec === 'none' ? undefined : cursor.bytes,
     recordCount: count,
     maxTimestampMs,
-    maxTimestampRight: maxTimestampMs === header.maxTimestampAt(bytes, 0),
+    maxTimestampRight: maxTimestampMs === header.int64At(bytes, header.MAX_TIMESTAMP_AT),
   }
 }
 

@@ -85,6 +85,11 @@ function parseInteger(text: string): Attempt {
   return { ok: true, value: Math.max(-LONG_MAX, Math.min(LONG_MAX, Number(exact))) }
 }
 
+/** Orders two valid values of an integer config exactly. As numbers, all values beyond 2^53 are equal. */
+export function compareLongs(a: string, b: string): number {
+  return Math.sign(Number(BigInt(a.trim()) - BigInt(b.trim())))
+}
+
 function parseDouble(text: string): Parsed<number> {
   const value = /^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$/.test(text) ? Number(text) : NaN
   return Number.isFinite(value) ? { ok: true, value } : { ok: false, message: 'Not a number' }

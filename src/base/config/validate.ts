@@ -10,7 +10,7 @@ import {
 import { findKafkaOnly } from './kafka-configs.ts'
 import { startConfigDefinition } from './listener-configs.ts'
 import { objectStoreProblem } from './object-store-configs.ts'
-import { parseConfig } from './parse.ts'
+import { compareLongs, parseConfig } from './parse.ts'
 import { topicConfigs } from './topic-configs.ts'
 
 /** Undefined when every entry is a known topic config with a valid, honoured value; otherwise what is wrong. */
@@ -27,10 +27,10 @@ export function validateTopicConfigs(
 
 /** As Kafka's LogConfig; `texts`: all that the topic would have. */
 export function lagProblem(texts: ReadonlyMap<string, string | null>): string | undefined {
-  const value = (name: 'min.compaction.lag.ms' | 'max.compaction.lag.ms'): number =>
-    Number(texts.get(name) ?? topicConfigs[name].default)
+  const value = (name: 'min.compaction.lag.ms' | 'max.compaction.lag.ms'): string =>
+    texts.get(name) ?? topicConfigs[name].defaultText
   const [min, max] = [value('min.compaction.lag.ms'), value('max.compaction.lag.ms')]
-  if (min <= max) return undefined
+  if (compareLongs(min, max) <= 0) return undefined
   return `min.compaction.lag.ms (${min}) is greater than max.compaction.lag.ms (${max})`
 }
 

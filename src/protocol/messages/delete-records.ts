@@ -1,7 +1,7 @@
 // DeleteRecords (key 21): moves the start of partitions forward; -1 means to the high watermark.
 
 import { api } from '../message.ts'
-import { array, field, int16, int32, int64, int64Clamped, string, struct } from '../schema.ts'
+import { array, field, int16, int32, int64Clamped, string, struct } from '../schema.ts'
 
 const deleteRecordsPartition = struct([
   field('partitionIndex', int32),
@@ -15,7 +15,7 @@ const deleteRecordsTopic = struct([
 
 const deleteRecordsPartitionResult = struct([
   field('partitionIndex', int32),
-  field('lowWatermark', int64),
+  field('lowWatermark', int64Clamped),
   field('errorCode', int16),
 ])
 

@@ -1,7 +1,17 @@
 // DescribeDelegationToken (key 41): the tokens that there are (KIP-48).
 
 import { api } from '../message.ts'
-import { array, bytes, field, int16, int32, int64, nullable, string, struct } from '../schema.ts'
+import {
+  array,
+  bytes,
+  field,
+  int16,
+  int32,
+  int64Clamped,
+  nullable,
+  string,
+  struct,
+} from '../schema.ts'
 
 const principal = struct([field('principalType', string), field('principalName', string)])
 
@@ -10,9 +20,9 @@ const describedDelegationToken = struct([
   field('principalName', string),
   field('tokenRequesterPrincipalType', string, { since: 3, ignorable: true }),
   field('tokenRequesterPrincipalName', string, { since: 3, ignorable: true }),
-  field('issueTimestamp', int64),
-  field('expiryTimestamp', int64),
-  field('maxTimestamp', int64),
+  field('issueTimestamp', int64Clamped),
+  field('expiryTimestamp', int64Clamped),
+  field('maxTimestamp', int64Clamped),
   field('tokenId', string),
   field('hmac', bytes),
   field('renewers', array(principal)),

@@ -2,7 +2,17 @@
 // error of the whole request; 4: size of the volume; 5: cordoned directories (KIP-1066).
 
 import { api } from '../message.ts'
-import { array, bool, field, int16, int32, int64, nullable, string, struct } from '../schema.ts'
+import {
+  array,
+  bool,
+  field,
+  int16,
+  int32,
+  int64Clamped,
+  nullable,
+  string,
+  struct,
+} from '../schema.ts'
 
 const describableLogDirTopic = struct([field('topic', string), field('partitions', array(int32))])
 
@@ -12,16 +22,16 @@ const describableLogDirTopic = struct([field('topic', string), field('partitions
  */
 const TIER_TAG = 10_000
 const describeLogDirsTier = struct([
-  field('start', int64, { default: -1 }),
+  field('start', int64Clamped, { default: -1 }),
   /** Exclusive. */
-  field('end', int64, { default: -1 }),
-  field('bytes', int64, { default: 0 }),
+  field('end', int64Clamped, { default: -1 }),
+  field('bytes', int64Clamped, { default: 0 }),
 ])
 
 const describeLogDirsPartition = struct([
   field('partitionIndex', int32),
-  field('partitionSize', int64),
-  field('offsetLag', int64),
+  field('partitionSize', int64Clamped),
+  field('offsetLag', int64Clamped),
   field('isFutureKey', bool),
   field('tier', describeLogDirsTier, { since: 2, tag: TIER_TAG, ignorable: true }),
 ])
@@ -35,8 +45,8 @@ const describeLogDirsResult = struct([
   field('errorCode', int16),
   field('logDir', string),
   field('topics', array(describeLogDirsTopic)),
-  field('totalBytes', int64, { since: 4, default: -1, ignorable: true }),
-  field('usableBytes', int64, { since: 4, default: -1, ignorable: true }),
+  field('totalBytes', int64Clamped, { since: 4, default: -1, ignorable: true }),
+  field('usableBytes', int64Clamped, { since: 4, default: -1, ignorable: true }),
   field('isCordoned', bool, { since: 5, default: false, ignorable: true }),
 ])
 

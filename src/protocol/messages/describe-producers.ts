@@ -1,15 +1,15 @@
 // DescribeProducers (key 61): what a replica remembers of the producers of its partitions (KIP-664).
 
 import { api } from '../message.ts'
-import { array, field, int16, int32, int64, nullable, string, struct } from '../schema.ts'
+import { array, field, int16, int32, int64Clamped, nullable, string, struct } from '../schema.ts'
 
 const producerState = struct([
-  field('producerId', int64),
+  field('producerId', int64Clamped),
   field('producerEpoch', int32),
   field('lastSequence', int32, { default: -1 }),
-  field('lastTimestamp', int64, { default: -1 }),
+  field('lastTimestamp', int64Clamped, { default: -1 }),
   field('coordinatorEpoch', int32),
-  field('currentTxnStartOffset', int64, { default: -1 }),
+  field('currentTxnStartOffset', int64Clamped, { default: -1 }),
 ])
 
 const describeProducersPartition = struct([

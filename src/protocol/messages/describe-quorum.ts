@@ -7,7 +7,7 @@ import {
   field,
   int16,
   int32,
-  int64,
+  int64Clamped,
   nullable,
   string,
   struct,
@@ -24,9 +24,9 @@ const quorumTopic = struct([
 const replicaState = struct([
   field('replicaId', int32),
   field('replicaDirectoryId', uuid, { since: 2, default: ZERO_UUID, ignorable: true }),
-  field('logEndOffset', int64),
-  field('lastFetchTimestamp', int64, { since: 1, default: -1, ignorable: true }),
-  field('lastCaughtUpTimestamp', int64, { since: 1, default: -1, ignorable: true }),
+  field('logEndOffset', int64Clamped),
+  field('lastFetchTimestamp', int64Clamped, { since: 1, default: -1, ignorable: true }),
+  field('lastCaughtUpTimestamp', int64Clamped, { since: 1, default: -1, ignorable: true }),
 ])
 
 const quorumPartition = struct([
@@ -35,7 +35,7 @@ const quorumPartition = struct([
   field('errorMessage', nullable(string), { since: 2, default: null, ignorable: true }),
   field('leaderId', int32),
   field('leaderEpoch', int32),
-  field('highWatermark', int64),
+  field('highWatermark', int64Clamped),
   field('currentVoters', array(replicaState)),
   field('observers', array(replicaState)),
 ])

@@ -1,7 +1,17 @@
 // DescribeShareGroupOffsets (key 90): the start offsets of share groups; null topics ask for all. 1: the lag (KIP-1226).
 
 import { api } from '../message.ts'
-import { array, field, int16, int32, int64, nullable, string, struct, uuid } from '../schema.ts'
+import {
+  array,
+  field,
+  int16,
+  int32,
+  int64Clamped,
+  nullable,
+  string,
+  struct,
+  uuid,
+} from '../schema.ts'
 
 const requestTopic = struct([field('topicName', string), field('partitions', array(int32))])
 
@@ -12,16 +22,16 @@ const requestGroup = struct([
 
 const responsePartition = struct([
   field('partitionIndex', int32),
-  field('startOffset', int64),
+  field('startOffset', int64Clamped),
   field('leaderEpoch', int32),
-  field('lag', int64, { since: 1, default: -1, ignorable: true }),
+  field('lag', int64Clamped, { since: 1, default: -1, ignorable: true }),
   field('errorCode', int16),
   field('errorMessage', nullable(string), { default: null }),
   // Chronik's own: -1 where not known. All but the first are totals since the last reset; dead letters count as archived too.
-  field('inFlight', int64, { tag: 10_000, default: -1 }),
-  field('redelivered', int64, { tag: 10_001, default: -1 }),
-  field('deadLettered', int64, { tag: 10_002, default: -1 }),
-  field('archived', int64, { tag: 10_003, default: -1 }),
+  field('inFlight', int64Clamped, { tag: 10_000, default: -1 }),
+  field('redelivered', int64Clamped, { tag: 10_001, default: -1 }),
+  field('deadLettered', int64Clamped, { tag: 10_002, default: -1 }),
+  field('archived', int64Clamped, { tag: 10_003, default: -1 }),
   // Why dead letters can't be written now.
   field('deadLetterError', nullable(string), { tag: 10_004, default: null }),
 ])

@@ -1,15 +1,15 @@
 // DescribeTransactions (key 65): the coordinator's state of transactional ids (KIP-664).
 
 import { api } from '../message.ts'
-import { array, field, int16, int32, int64, string, struct } from '../schema.ts'
+import { array, field, int16, int32, int64Clamped, string, struct } from '../schema.ts'
 
 const transactionState = struct([
   field('errorCode', int16),
   field('transactionalId', string),
   field('transactionState', string),
   field('transactionTimeoutMs', int32),
-  field('transactionStartTimeMs', int64),
-  field('producerId', int64),
+  field('transactionStartTimeMs', int64Clamped),
+  field('producerId', int64Clamped),
   field('producerEpoch', int16),
   field('topics', array(struct([field('topic', string), field('partitions', array(int32))]))),
 ])

@@ -1,7 +1,7 @@
 // ExpireDelegationToken (key 40): a token ends at another time, or at once (KIP-48).
 
 import { api } from '../message.ts'
-import { bytes, field, int16, int32, int64, int64Clamped, struct } from '../schema.ts'
+import { bytes, field, int16, int32, int64Clamped, struct } from '../schema.ts'
 
 export const expireDelegationToken = api({
   name: 'ExpireDelegationToken',
@@ -9,7 +9,7 @@ export const expireDelegationToken = api({
   request: struct([field('hmac', bytes), field('expiryTimePeriodMs', int64Clamped)]),
   response: struct([
     field('errorCode', int16),
-    field('expiryTimestampMs', int64),
+    field('expiryTimestampMs', int64Clamped),
     field('throttleTimeMs', int32),
   ]),
 })

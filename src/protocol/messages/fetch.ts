@@ -10,8 +10,8 @@ import {
   field,
   int16,
   int32,
-  int64,
   int64Clamped,
+  int64Exact,
   int64OrMax,
   int8,
   nullable,
@@ -51,7 +51,7 @@ const forgottenTopic = struct([
 
 const epochEndOffset = struct([
   field('epoch', int32, { default: -1 }),
-  field('endOffset', int64, { default: -1 }),
+  field('endOffset', int64Clamped, { default: -1 }),
 ])
 
 const leaderIdAndEpoch = struct([
@@ -60,18 +60,21 @@ const leaderIdAndEpoch = struct([
 ])
 
 const snapshotId = struct([
-  field('endOffset', int64, { default: -1 }),
+  field('endOffset', int64Clamped, { default: -1 }),
   field('epoch', int32, { default: -1 }),
 ])
 
-const abortedTransaction = struct([field('producerId', int64), field('firstOffset', int64)])
+const abortedTransaction = struct([
+  field('producerId', int64Exact),
+  field('firstOffset', int64Clamped),
+])
 
 const partitionData = struct([
   field('partitionIndex', int32),
   field('errorCode', int16),
-  field('highWatermark', int64),
-  field('lastStableOffset', int64, { default: -1 }),
-  field('logStartOffset', int64, { since: 5, default: -1, ignorable: true }),
+  field('highWatermark', int64Clamped),
+  field('lastStableOffset', int64Clamped, { default: -1 }),
+  field('logStartOffset', int64Clamped, { since: 5, default: -1, ignorable: true }),
   field('divergingEpoch', epochEndOffset, { since: 12, tag: 0 }),
   field('currentLeader', leaderIdAndEpoch, { since: 12, tag: 1 }),
   field('snapshotId', snapshotId, { since: 12, tag: 2 }),

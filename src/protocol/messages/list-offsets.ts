@@ -3,7 +3,7 @@
 // earliest to be tiered (11).
 
 import { api } from '../message.ts'
-import { array, field, int16, int32, int64, int64Clamped, int8, string, struct } from '../schema.ts'
+import { array, field, int16, int32, int64Clamped, int8, string, struct } from '../schema.ts'
 
 /**
  * Chronik's own. With the latest offset, a client may ask for the lag of a consumer at `lagFrom`, which leaves out transaction markers
@@ -26,8 +26,8 @@ const listOffsetsTopic = struct([
 const listOffsetsPartitionResponse = struct([
   field('partitionIndex', int32),
   field('errorCode', int16),
-  field('timestamp', int64, { default: -1 }),
-  field('offset', int64, { default: -1 }),
+  field('timestamp', int64Clamped, { default: -1 }),
+  field('offset', int64Clamped, { default: -1 }),
   field('leaderEpoch', int32, { since: 4, default: -1 }),
   field('lag', int64Clamped, { since: 6, tag: LAG_TAG, default: -1 }),
 ])

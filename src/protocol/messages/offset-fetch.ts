@@ -9,7 +9,7 @@ import {
   field,
   int16,
   int32,
-  int64,
+  int64Clamped,
   nullable,
   string,
   struct,
@@ -36,7 +36,7 @@ const offsetFetchRequestGroup = struct([
 
 const offsetFetchResponsePartition = struct([
   field('partitionIndex', int32),
-  field('committedOffset', int64),
+  field('committedOffset', int64Clamped),
   field('committedLeaderEpoch', int32, { since: 5, default: -1, ignorable: true }),
   field('metadata', nullable(string)),
   field('errorCode', int16),
@@ -49,7 +49,7 @@ const offsetFetchResponseTopic = struct([
 
 const offsetFetchResponsePartitions = struct([
   field('partitionIndex', int32),
-  field('committedOffset', int64),
+  field('committedOffset', int64Clamped),
   field('committedLeaderEpoch', int32, { default: -1 }),
   field('metadata', nullable(string)),
   field('errorCode', int16),

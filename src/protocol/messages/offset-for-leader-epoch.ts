@@ -2,7 +2,7 @@
 // the asking replica: -1 for a consumer, -2 for a debugging one.
 
 import { api } from '../message.ts'
-import { array, field, int16, int32, int64, string, struct } from '../schema.ts'
+import { array, field, int16, int32, int64Clamped, string, struct } from '../schema.ts'
 
 const offsetForLeaderPartition = struct([
   field('partition', int32),
@@ -19,7 +19,7 @@ const epochEndOffset = struct([
   field('errorCode', int16),
   field('partition', int32),
   field('leaderEpoch', int32, { default: -1 }),
-  field('endOffset', int64, { default: -1 }),
+  field('endOffset', int64Clamped, { default: -1 }),
 ])
 
 const offsetForLeaderTopicResult = struct([

@@ -10,7 +10,6 @@ import {
   field,
   int16,
   int32,
-  int64,
   int64Clamped,
   nullable,
   records,
@@ -50,13 +49,13 @@ const leaderIdAndEpoch = struct([
 const partitionProduceResponse = struct([
   field('index', int32),
   field('errorCode', int16),
-  field('baseOffset', int64),
-  field('logAppendTimeMs', int64, { since: 2, default: -1, ignorable: true }),
-  field('logStartOffset', int64, { since: 5, default: -1, ignorable: true }),
+  field('baseOffset', int64Clamped),
+  field('logAppendTimeMs', int64Clamped, { since: 2, default: -1, ignorable: true }),
+  field('logStartOffset', int64Clamped, { since: 5, default: -1, ignorable: true }),
   field('recordErrors', array(batchIndexAndErrorMessage), { since: 8, ignorable: true }),
   field('errorMessage', nullable(string), { since: 8, default: null, ignorable: true }),
   field('currentLeader', leaderIdAndEpoch, { since: 10, tag: 0 }),
-  field('logEnd', int64, { since: 9, tag: RESTORE_TAG, default: -1, ignorable: true }),
+  field('logEnd', int64Clamped, { since: 9, tag: RESTORE_TAG, default: -1, ignorable: true }),
 ])
 
 const topicProduceResponse = struct([

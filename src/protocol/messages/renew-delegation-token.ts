@@ -1,7 +1,7 @@
 // RenewDelegationToken (key 39): a token is good for longer (KIP-48).
 
 import { api } from '../message.ts'
-import { bytes, field, int16, int32, int64, int64Clamped, struct } from '../schema.ts'
+import { bytes, field, int16, int32, int64Clamped, struct } from '../schema.ts'
 
 export const renewDelegationToken = api({
   name: 'RenewDelegationToken',
@@ -9,7 +9,7 @@ export const renewDelegationToken = api({
   request: struct([field('hmac', bytes), field('renewPeriodMs', int64Clamped)]),
   response: struct([
     field('errorCode', int16),
-    field('expiryTimestampMs', int64),
+    field('expiryTimestampMs', int64Clamped),
     field('throttleTimeMs', int32),
   ]),
 })

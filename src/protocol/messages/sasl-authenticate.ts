@@ -1,7 +1,7 @@
 // SaslAuthenticate (key 36): a token of the mechanism that the handshake named (KIP-152), and for how long the login holds (KIP-368).
 
 import { api } from '../message.ts'
-import { bytes, field, int16, int64, nullable, string, struct } from '../schema.ts'
+import { bytes, field, int16, int64Clamped, nullable, string, struct } from '../schema.ts'
 
 export const saslAuthenticate = api({
   name: 'SaslAuthenticate',
@@ -11,6 +11,6 @@ export const saslAuthenticate = api({
     field('errorCode', int16),
     field('errorMessage', nullable(string)),
     field('authBytes', bytes),
-    field('sessionLifetimeMs', int64, { since: 1, ignorable: true }),
+    field('sessionLifetimeMs', int64Clamped, { since: 1, ignorable: true }),
   ]),
 })

@@ -8,7 +8,7 @@ import {
   field,
   int16,
   int32,
-  int64,
+  int64Clamped,
   int8,
   nullable,
   records,
@@ -31,8 +31,8 @@ const fetchTopic = struct([field('topicId', uuid), field('partitions', array(fet
 const forgottenTopic = struct([field('topicId', uuid), field('partitions', array(int32))])
 
 const acquiredRecords = struct([
-  field('firstOffset', int64),
-  field('lastOffset', int64),
+  field('firstOffset', int64Clamped),
+  field('lastOffset', int64Clamped),
   field('deliveryCount', int16),
 ])
 

@@ -107,6 +107,7 @@ const SCALARS: { readonly [Kind in Scalar]: (random: Random) => unknown } = {
   int64: safeInteger,
   int64OrMax: (random) => (random() < 0.3 ? INT64_MAX : safeInteger(random)),
   int64Clamped: safeInteger,
+  int64Exact: safeInteger,
   uint16: integer(0, 0xffff),
   uint32: integer(0, 0xffffffff),
   // No whole numbers below 1e21: JSON writes them without a point, and Kafka's converters don't take that for a float.

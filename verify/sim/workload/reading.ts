@@ -107,10 +107,10 @@ export async function fetchOnce(
 /** A listed transaction hides its producer's batches from its first offset up to the next abort marker. */
 function withoutAborted(
   batches: readonly Batch[],
-  aborted: readonly { readonly producerId: number; readonly firstOffset: number }[],
+  aborted: readonly { readonly producerId: number | bigint; readonly firstOffset: number }[],
 ): Entry[] {
   const ahead = aborted.toSorted((a, b) => a.firstOffset - b.firstOffset)
-  const hidden = new Set<number>()
+  const hidden = new Set<number | bigint>()
   return batches.flatMap(({ nextOffset, producerId, isTransactional, marker, entries }) => {
     while (ahead.length > 0 && ahead[0]!.firstOffset < nextOffset)
       hidden.add(ahead.shift()!.producerId)

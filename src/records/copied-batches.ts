@@ -1,0 +1,100 @@
+// What a log needs of the batches of another log, which a link or a restore appends without the validation of Produce. Their records may
+// be anything that the source stored; only the header fields that storage and the transaction state rely on are checked (decision 0061).
+
+import { crc32c } from '../base/crc32c.ts'
+import * as header from './batch-header.ts'
+import { TAKEN_UNCOMPRESSED_BYTES_MAX } from './codecs.ts'
+import { isOfTransactionAt, markerAt } from './markers.ts'
+import { BadBatchError, payloadCursor } from './read.ts'
+import { putCrc } from './rewrite.ts'
+import { isWide } from './timestamps.ts'
+
+/** The highest log end offset of a copy. It leaves as many offsets again for producers, all of them safe integers. */
+export const COPIED_OFFSET_MAX = 2 ** 52
+
+/** Undefined: the batches are intact, contiguous from this offset on, and each of them can be copied. */
+export function copiedBatchesProblem(bytes: Uint8Array, from: number): string | undefined {
+  let next = from
+  let at = 0
+  while (at < bytes.length) {
+    const length = header.wholeBatchBytesAt(bytes, at)
+    if (length === undefined || header.magicAt(bytes, at) !== header.MAGIC_V2) {
+      return `there is no whole batch for offset ${next}`
+    }
+    if (header.baseOffsetAt(bytes, at) !== next) {
+      return `a batch does not begin at offset ${next}, where the one before it ends`
+    }
+    const crc = crc32c(bytes.subarray(at + header.ATTRIBUTES_AT, at + length))
+    if (crc !== header.crcAt(bytes, at)) return `the batch at offset ${next} has a wrong CRC`
+    const problem = uncopyableProblem(bytes, at)
+    if (problem !== undefined) return problem
+    next = header.nextOffsetAt(bytes, at)
+    at += length
+  }
+  return at === 0 ? 'there is no batch' : undefined
+}
+
+/** Why no log can hold the whole v2 batch at `at`; undefined: it can. */
+export function uncopyableProblem(bytes: Uint8Array, at: number): string | undefined {
+  const fault = headerFault(bytes, at) ?? transactionFault(bytes, at)
+  if (fault === undefined) return undefined
+  return `the batch at offset ${header.bigInt64At(bytes, at + header.BASE_OFFSET_AT)} ${fault}`
+}
+
+function headerFault(bytes: Uint8Array, at: number): string | undefined {
+  const delta = header.lastOffsetDeltaAt(bytes, at)
+  if (delta < 0) return `has a negative last offset delta (${delta})`
+  if (header.baseOffsetAt(bytes, at) < 0 || header.nextOffsetAt(bytes, at) > COPIED_OFFSET_MAX) {
+    return 'lies outside the offsets that can be copied, 0 to 2^52'
+  }
+  const count = header.recordCountAt(bytes, at)
+  if (count < 0) return `has a negative record count (${count})`
+  const length = header.batchBytesAt(bytes, at)
+  if (length <= header.BATCH_BYTES_MAX) return undefined
+  return `has ${length} bytes, and the limit is ${header.BATCH_BYTES_MAX}`
+}
+
+function transactionFault(bytes: Uint8Array, at: number): string | undefined {
+  if (!isOfTransactionAt(bytes, at)) return undefined
+  const producerId = header.exactProducerIdAt(bytes, at)
+  if (header.isControlAt(bytes, at)) {
+    const count = header.recordCountAt(bytes, at)
+    const isMarker = count === 0 || (count === 1 && markerAt(bytes, at) !== undefined)
+    if (!isMarker || !header.isTransactionalAt(bytes, at)) {
+      return "is neither a transaction's records nor its marker"
+    }
+  }
+  if (typeof producerId === 'number' && producerId >= 0) return undefined
+  return `belongs to a transaction of producer id ${producerId}, but only ids from 0 to 2^53 can be copied`
+}
+
+/**
+ * The whole batches as a cluster below `Level.WIDE_BATCH_HEADERS` stores them: with each maximum timestamp as `maxTimestampAt` reads it.
+ * Returns the given bytes if that changes nothing, else a copy with new CRCs, so the caller must have checked the old ones.
+ */
+export function withClampedMaxTimestamp(batches: Uint8Array): Uint8Array {
+  let result = batches
+  for (const at of header.batchesIn(batches)) {
+    const clamped = header.maxTimestampAt(batches, at)
+    if (clamped === header.int64At(batches, at + header.MAX_TIMESTAMP_AT)) continue
+    if (result === batches) result = new Uint8Array(batches)
+    header.putInt64(result, at + header.MAX_TIMESTAMP_AT, clamped)
+    putCrc(result, at)
+  }
+  return result
+}
+
+/** Whether a record of the whole batches needs `Level.WIDE_TIMESTAMPS`. It decompresses them. */
+export function hasWideTimestamps(batches: Uint8Array): boolean {
+  for (const at of header.batchesIn(batches)) {
+    const baseMs = header.baseTimestampAt(batches, at)
+    try {
+      const cursor = payloadCursor(batches, at, TAKEN_UNCOMPRESSED_BYTES_MAX)
+      while (cursor.next()) if (isWide(baseMs, cursor.timestampDelta)) return true
+    } catch (error) {
+      // No feature level makes such a batch readable.
+      if (!(error instanceof BadBatchError)) throw error
+    }
+  }
+  return false
+}
