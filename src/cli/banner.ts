@@ -1,5 +1,6 @@
 // What a node says of itself once it serves clients.
 
+import { REGISTRY_PATH } from '../admin/api-path.ts'
 import { hostPort } from '../base/hosts.ts'
 import type { SecurityProtocol } from '../security/security-protocol.ts'
 import type { ClusterOptions } from '../server/cluster-options.ts'
@@ -17,6 +18,8 @@ export interface BannerFacts {
     readonly securityProtocol?: SecurityProtocol
   }[]
   readonly http: Address | undefined
+  /** The schema registry's own port, if it has one. */
+  readonly registryAddress?: Address | undefined
   /** All shards, if there is a supervisor; the other facts are of shard 0. */
   readonly shards?: readonly Pick<BannerFacts, 'nodeId' | 'listeners'>[]
   readonly httpsOnly?: boolean
@@ -48,9 +51,7 @@ export function banner(facts: BannerFacts): string {
       `node ${nodeId}, ${listeners.map(({ advertised }) => hostPort(advertised)).join(', ')}`,
     ]),
     ...(facts.cluster === undefined ? [] : [['Raft', raftText(facts.cluster)]]),
-    ...(facts.http === undefined
-      ? []
-      : [['Console', `http${facts.httpsOnly === true ? 's' : ''}://${hostPort(facts.http)}`]]),
+    ...httpRows(facts),
     ['Data', `${facts.dataDir} (${facts.kept ? 'kept from an earlier start' : 'new'})`],
   ]
   const head = [
@@ -70,6 +71,17 @@ export function banner(facts: BannerFacts): string {
     ].join('\n')
   }
   return [...head, '', ...pasteLines(hostPort(bootstrap))].join('\n')
+}
+
+function httpRows({ http, registryAddress, httpsOnly }: BannerFacts): string[][] {
+  if (http === undefined) return []
+  const urlOf = (address: Address): string =>
+    `${httpsOnly === true ? 'https' : 'http'}://${hostPort(address)}`
+  const ownPort = registryAddress === undefined ? '' : ` or ${urlOf(registryAddress)}`
+  return [
+    ['Console', urlOf(http)],
+    ['Registry', `${urlOf(http)}${REGISTRY_PATH}${ownPort} (schema.registry.url)`],
+  ]
 }
 
 function raftText({ raft, peers }: ClusterOptions): string {

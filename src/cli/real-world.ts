@@ -53,6 +53,7 @@ export function realWorld(): StartWorld {
         removed: node.removed,
         listeners: bannerListeners(node.listeners),
         http: node.http,
+        registryAddress: node.registryAddress,
         leave: () => node.leave(signs?.stoppingAfter),
         stop: () => {
           started.cancel()

@@ -167,6 +167,7 @@ describe('a cluster of three', { timeout: 60_000 }, () => {
     const world = await withCluster(['--set', 'num.partitions=2'], async ({ printed, said }) => {
       const banner = printed[0] ?? ''
       assert.match(banner, /a cluster of 3 nodes, is ready/)
+      assert.match(banner, /Registry (http:\/\/127\.0\.0\.1:\d+\/schema-registry,?){3}\n/)
       assert.match(banner, new RegExp(`Kafka +${at(0)},${at(1)},${at(2)}`))
       assert.match(banner, /chronik dev kill 1 --data-dir cluster-\d+ /)
       assert.match(banner, new RegExp(`brokers: \\['${at(0)}', '${at(1)}', '${at(2)}'\\]`))

@@ -24,7 +24,7 @@ import type { LifeSigns } from '../life-signs.ts'
 import { type ExitNow, runUntilStopped, type Signals } from '../stopping.ts'
 
 /** What this command uses of a running node. */
-export interface RunningNode extends Pick<BannerFacts, 'shards'> {
+export interface RunningNode extends Pick<BannerFacts, 'shards' | 'registryAddress'> {
   readonly nodeId: number
   /** See `Chronik.removed`. */
   readonly removed?: Promise<void>

@@ -1,5 +1,6 @@
 // What a development cluster says of itself once all its nodes serve clients.
 
+import { REGISTRY_PATH } from '../../admin/api-path.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { pasteLines } from '../banner.ts'
 import { QUICKSTART_TOPIC } from '../quickstart.ts'
@@ -35,6 +36,7 @@ export function devBanner(
   const what = nodes.length === 1 ? 'one node' : `a cluster of ${nodes.length} nodes`
   const http = nodes.map((node) => hostPort(node.http)).join(',')
   const consoles = nodes.map((node) => `http://${hostPort(node.http)}`).join(' ')
+  const registries = nodes.map((node) => `http://${hostPort(node.http)}${REGISTRY_PATH}`).join(',')
   const self = world.selfText
   const isDefault = nodes[0]?.http.port === 6092
   const admin = about.secure && `${shownPath(about.secure, world)}/${ADMIN}.properties`
@@ -55,6 +57,7 @@ export function devBanner(
     `Chronik ${VERSION}, ${what}, is ready. Ctrl-C stops it; the data stays.`,
     `  Console  ${consoles}`,
     `  Kafka    ${bootstrap}`,
+    `  Registry ${registries}`,
     `  Data     ${about.directory.path} (${about.kept ? 'kept from an earlier start' : 'new'})`,
     '',
     'To try a node failure, run in another terminal:',

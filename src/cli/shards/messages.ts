@@ -23,7 +23,10 @@ export interface Readinesses {
   readonly inSync: Readiness
 }
 
-export interface Serving extends Pick<BannerFacts, 'nodeId' | 'listeners' | 'http'> {
+export interface Serving extends Pick<
+  BannerFacts,
+  'nodeId' | 'listeners' | 'http' | 'registryAddress'
+> {
   /** The cluster's feature level, and how many nodes it has. */
   readonly level: number
   readonly members: number

@@ -208,13 +208,14 @@ export class ShardNode implements ShardContext {
   }
 }
 
-function servingOf({ nodeId, listeners, http, admin }: Chronik): Serving {
+function servingOf({ nodeId, listeners, http, registryAddress, admin }: Chronik): Serving {
   const { level, nodes, joining = [] } = admin.view()
   const members = nodes.length + joining.length
   return {
     nodeId,
     listeners: bannerListeners(listeners),
     http,
+    registryAddress,
     level: level?.inForce ?? 0,
     members,
   }

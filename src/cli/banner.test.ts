@@ -1,0 +1,22 @@
+// The banner names every URL that a client is configured with.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { banner, type BannerFacts } from './banner.ts'
+
+const facts: BannerFacts = {
+  nodeId: 1,
+  listeners: [{ name: 'PLAINTEXT', advertised: { host: 'a', port: 9092 } }],
+  http: { host: 'a', port: 6092 },
+  cluster: undefined,
+  dataDir: 'data',
+  kept: false,
+  hints: false,
+}
+
+test("the banner has the schema registry's URLs, unless HTTP is off", () => {
+  assert.match(banner(facts), /Registry http:\/\/a:6092\/schema-registry /)
+  const own = banner({ ...facts, httpsOnly: true, registryAddress: { host: 'a', port: 8081 } })
+  assert.match(own, /Registry https:\/\/a:6092\/schema-registry or https:\/\/a:8081 /)
+  assert.doesNotMatch(banner({ ...facts, http: undefined }), /Registry/)
+})
