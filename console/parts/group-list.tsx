@@ -3,7 +3,7 @@
 import type { ComponentChildren } from 'preact'
 import type { GroupRow } from '../api/types.ts'
 import { href } from '../live/route.ts'
-import { count, UNKNOWN } from '../words/format.ts'
+import { count, many, UNKNOWN } from '../words/format.ts'
 import { GroupState } from './group-state.tsx'
 import { Name } from './name.tsx'
 import { type Column, SortedTable } from './sorting.tsx'
@@ -31,7 +31,19 @@ const columns: readonly Column<GroupRow>[] = [
     show: ({ members }) => count(members),
     number: true,
   },
-  { title: 'Lag', value: ({ lag }) => lag, show: ({ lag }) => count(lag), number: true },
+  {
+    title: 'Lag',
+    value: ({ lag }) => lag,
+    show: ({ lag, uncommitted }) => (
+      <>
+        {uncommitted !== undefined && uncommitted.records !== 0 && (
+          <span class="badge">without {many(uncommitted.partitions, 'uncommitted partition')}</span>
+        )}{' '}
+        {count(lag)}
+      </>
+    ),
+    number: true,
+  },
   {
     title: 'Coordinator',
     value: ({ coordinator }) => coordinator,

@@ -16,7 +16,7 @@ import { Page, Panel } from '../parts/page.tsx'
 import { queueColumns, QueueTotals } from '../parts/queue.tsx'
 import { ResetOffsets } from '../parts/reset-offsets.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { Empty, Loaded } from '../parts/state.tsx'
+import { Caveat, Empty, Loaded } from '../parts/state.tsx'
 import { count, many } from '../words/format.ts'
 import { visibleName } from '../words/visible.ts'
 
@@ -93,6 +93,7 @@ function About({ group }: { readonly group: GroupDetail }) {
           </span>
         )}
       </p>
+      <UncommittedNote group={group} />
       {queue !== null && <QueueTotals queue={queue} />}
       <LagChart id={id} lag={lag} />
       <Panel title="Offsets">
@@ -110,6 +111,23 @@ function About({ group }: { readonly group: GroupDetail }) {
       {memberList.length > 0 && <GroupMembers members={memberList} />}
       {type !== 'classic' && <GroupConfigs id={id} type={type} />}
     </>
+  )
+}
+
+/** Empty partitions need no note: they add nothing to the lag wherever a consumer starts. */
+function UncommittedNote({ group: { uncommitted, type } }: { readonly group: GroupDetail }) {
+  if (uncommitted === undefined || uncommitted.records === 0) return null
+  const { partitions, records } = uncommitted
+  return (
+    <Caveat>
+      The lag leaves out {many(partitions, 'partition')} without a{' '}
+      {type === 'share' ? 'start' : 'committed'} offset, with{' '}
+      {records === null ? 'an unknown number of messages' : `up to ${many(records, 'message')}`}.{' '}
+      {type === 'share'
+        ? "The group's share.auto.offset.reset"
+        : "The consumer's auto.offset.reset"}{' '}
+      decides whether they are read.
+    </Caveat>
   )
 }
 

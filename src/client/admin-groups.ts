@@ -10,6 +10,7 @@ import { groupsOfNode, isComplete, type ListedGroup } from './group-list.ts'
 import { fetchCommitted } from './group-offsets.ts'
 import { findOffsets, keyOf, lagBehind, type TopicPartition } from './partition-offsets.ts'
 import { retrying } from './retrying.ts'
+import type { QueueProgress } from './share/admin-share-offsets.ts'
 
 export interface GroupProgress extends TopicPartition {
   /** The next offset to read; null: none is committed, so a member begins where its `auto.offset.reset` says. */
@@ -18,6 +19,15 @@ export interface GroupProgress extends TopicPartition {
   readonly end: number | null
   /** Without markers and aborted records; null if either offset is null. */
   readonly lag: number | null
+  /** Only without a committed offset: see `UncommittedPartition`. */
+  readonly retained?: number | null
+}
+
+/** Its lag is unknown, because only the consumer knows where it starts. The figures are null while it has no leader. */
+export interface UncommittedPartition extends TopicPartition {
+  readonly end: number | null
+  /** The high watermark minus the log start offset: the upper bound of the lag. */
+  readonly retained: number | null
 }
 
 /** Of every node, sorted by id. While a coordinator moves it asks again, so that none is missing. */
@@ -68,34 +78,95 @@ export async function findGroup(
   }
 }
 
-/** Where the group stands in each partition that it committed for or that a member has, sorted. */
+/** Where the group stands in every partition of the topics that it has committed offsets or assignments in, sorted. */
 export async function groupProgress(
   cluster: Cluster,
   { groupId, members }: Pick<DescribedGroup, 'groupId' | 'members'>,
 ): Promise<GroupProgress[]> {
   const coordinator = new Coordinator(cluster, groupId)
   const committed = await fetchCommitted(coordinator, groupId, null, cluster.requestTimeoutMs)
-  const offsetOf = new Map(committed.map((at) => [keyOf(at), at.offset]))
   const assigned = members.flatMap(({ assignment }) => assignment)
-  const all = new Map([...committed, ...assigned].map((at) => [keyOf(at), at]))
-  const existing = await existingOf(cluster, [...all.values()])
+  const uncommitted = await uncommittedPartitions(cluster, committed, assigned)
   const ends = await findOffsets(
     cluster,
-    existing.map(({ topic, partition }) => ({
+    (await existingOf(cluster, committed)).map(({ topic, partition, offset }) => ({
       topic,
       partition,
       at: 'end',
-      lagFrom: offsetOf.get(keyOf({ topic, partition })),
+      lagFrom: offset,
     })),
   )
   const endOf = new Map(ends.map((end) => [keyOf(end), end]))
-  return [...all]
-    .map(([key, { topic, partition }]) => {
-      const [offset = null, end] = [offsetOf.get(key), endOf.get(key)]
-      const lag = offset === null || end === undefined ? null : lagBehind(end, offset)
+  return [
+    ...committed.map(({ topic, partition, offset }): GroupProgress => {
+      const end = endOf.get(keyOf({ topic, partition }))
+      const lag = end === undefined ? null : lagBehind(end, offset)
       return { topic, partition, committed: offset, end: end?.offset ?? null, lag }
-    })
-    .toSorted(byPlace)
+    }),
+    ...uncommitted.map((one): GroupProgress => ({ ...one, committed: null, lag: null })),
+  ].toSorted(byPlace)
+}
+
+/** The partitions without an offset, among those of the topics that have a committed or an assigned partition. */
+export async function uncommittedPartitions(
+  cluster: Cluster,
+  committed: readonly TopicPartition[],
+  assigned: readonly TopicPartition[],
+): Promise<UncommittedPartition[]> {
+  const topics = [...new Set([...committed, ...assigned].map(({ topic }) => topic))]
+  await cluster.refresh(topics)
+  const partitions = partitionsWithoutCommit(
+    committed,
+    assigned,
+    (topic) => cluster.topic(topic)?.partitions.length ?? 0,
+  )
+  const led = partitions.filter((at) => cluster.leaderOf(at.topic, at.partition) !== undefined)
+  const find = async (at: 'beginning' | 'end'): Promise<ReadonlyMap<string, number>> => {
+    const found = await findOffsets(
+      cluster,
+      led.map((one) => ({ ...one, at })),
+    )
+    return new Map(found.map((one) => [keyOf(one), one.offset]))
+  }
+  const starts = await find('beginning')
+  const ends = await find('end')
+  return partitions.map((at) => {
+    const [start, end] = [starts.get(keyOf(at)), ends.get(keyOf(at))]
+    const retained = start === undefined || end === undefined ? null : Math.max(0, end - start)
+    return { ...at, end: end ?? null, retained }
+  })
+}
+
+/** As `uncommittedPartitions`, for a caller that knows the topics. A topic that is gone has 0 partitions. */
+export function partitionsWithoutCommit(
+  committed: readonly TopicPartition[],
+  assigned: readonly TopicPartition[],
+  partitionCount: (topic: string) => number,
+): TopicPartition[] {
+  const byName = Map.groupBy(committed, ({ topic }) => topic)
+  const topics = new Set([...byName.keys(), ...assigned.map(({ topic }) => topic)])
+  return [...topics].flatMap((topic) => {
+    const known = new Set(byName.get(topic)?.map(({ partition }) => partition))
+    return Array.from({ length: partitionCount(topic) }, (_, partition) => ({
+      topic,
+      partition,
+    })).filter(({ partition }) => !known.has(partition))
+  })
+}
+
+/** A partition for which a share group has no state. */
+export function unstartedQueue({ topic, partition }: TopicPartition): QueueProgress {
+  return {
+    topic,
+    partition,
+    startOffset: null,
+    lag: null,
+    inFlight: null,
+    redelivered: null,
+    archived: null,
+    deadLettered: null,
+    deadLetterError: null,
+  }
 }
 
 /** Those that there are still. */

@@ -99,6 +99,24 @@ test('the groups of a topic, with what each has left there', async () => {
   for (const name of ['read', 'other']) await api.call('deleteTopic', { params: { name } })
 })
 
+test('a group reports the partitions that its lag leaves out', async () => {
+  await api.call('createTopic', { body: { name: 'partly', partitions: 3 } })
+  for (const partition of [0, 1, 1]) await produce('partly', { partition })
+  const params = { id: 'partial' }
+  await api.call('resetOffsets', {
+    params,
+    body: { topic: 'partly', to: 'earliest', partitions: [0] },
+  })
+  const wanted = { lag: 1, uncommitted: { partitions: 2, records: 2 } }
+  const offsets = [{ lag: 1 }, { committed: null, end: 2, lag: null }, { committed: null, end: 0 }]
+  assert.partialDeepStrictEqual(await api.call('group', { params }), { ...wanted, offsets })
+  assert.partialDeepStrictEqual((await api.call('groups')).groups, [wanted])
+  await api.call('resetOffsets', { params, body: { topic: 'partly', to: 'latest' } })
+  assert.equal((await api.call('group', { params })).uncommitted, undefined)
+  await api.call('deleteGroup', { params })
+  await api.call('deleteTopic', { params: { name: 'partly' } })
+})
+
 describe('records', () => {
   const params = { name: 'log' }
   const read = async (query: Record<string, string | number>) => {

@@ -1,5 +1,6 @@
 // What coordinators tell of many groups at once: one request per node and question, however many groups there are.
 
+import { partitionsWithoutCommit } from '../../client/admin-groups.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { BrokerConnection } from '../../client/connection.ts'
 import { type DescribedGroup, describeGroupsAt } from '../../client/group-descriptions.ts'
@@ -12,7 +13,7 @@ import type { ResponseOf } from '../../protocol/message.ts'
 import { offsetFetch } from '../../protocol/messages/offset-fetch.ts'
 import { OFFSETS_TOPIC } from '../../controller/metadata-image.ts'
 import type { Here } from './here.ts'
-import { type Lags, lagsOf, sumOfKnown } from './lag.ts'
+import { type Lags, lagsOf, sumOfKnown, uncommittedOf } from './lag.ts'
 import { askNode } from './leaders.ts'
 import type { AnswerOf, May } from './operation.ts'
 import { GROUP_STATES, type groupOperations } from './operations/groups.ts'
@@ -89,15 +90,29 @@ export async function summariesOf(
     ),
   )
   const turns = new Turns(here.timers)
-  await keepTopics(turns, committed, (name) =>
-    topic === undefined ? mayDescribeTopic(may, name) : name === topic,
-  )
+  const counts = (name: string): boolean =>
+    topic === undefined ? mayDescribeTopic(may, name) : name === topic
+  await keepTopics(turns, committed, counts)
   // A response that comes late must not add offsets whose lag was not asked for.
   const offsets = new Map(committed)
   const positions = [...offsets.values()].flatMap((list) =>
     list.filter(({ shareLag }) => shareLag === undefined),
   )
-  const lags = await lagsOf(here, positions)
+  const omitted = new Map<string, readonly TopicPartition[]>()
+  for (const [id, list] of offsets) {
+    const assigned = (groups.get(id)?.members ?? [])
+      .flatMap(({ assignment }) => assignment)
+      .filter((one) => counts(one.topic))
+    const partitions = partitionsWithoutCommit(list, assigned, (name) =>
+      here.admin.partitionCount(name),
+    )
+    omitted.set(id, partitions)
+    await turns.take((list.length + partitions.length) / OFFSETS_PER_STEP)
+  }
+  const [lags, uncommitted] = await Promise.all([
+    lagsOf(here, positions),
+    uncommittedOf(here, [...omitted.values()].flat()),
+  ])
   const rows: GroupRow[] = []
   for (const id of groupIds) {
     const group = groups.get(id)
@@ -114,6 +129,7 @@ export async function summariesOf(
       members: isDescribable ? group.members.length : null,
       coordinator: coordinators.get(id) ?? null,
       lag: there === undefined ? null : await lagOf(here, turns, there, lags),
+      ...uncommitted(omitted.get(id) ?? []),
     })
   }
   return { groups: rows, complete: groupIds.every((id) => groups.has(id)) }

@@ -1,9 +1,10 @@
 // The position of one group in each of its partitions: committed offsets, or for a share group its start offsets and delivery figures.
 
+import { partitionsWithoutCommit, unstartedQueue } from '../../client/admin-groups.ts'
 import type { Coordinator } from '../../client/coordinator.ts'
 import type { DescribedGroup } from '../../client/group-descriptions.ts'
 import { fetchCommitted } from '../../client/group-offsets.ts'
-import { keyOf } from '../../client/partition-offsets.ts'
+import { keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
 import { findShareOffsets } from '../../client/share/admin-share-offsets.ts'
 import { Turns } from '../../env/turns.ts'
 import { byCodeUnit } from '../names.ts'
@@ -57,6 +58,9 @@ async function consumerRows(
       places.set(keyOf(at), { ...known, member: memberId })
     }
   }
+  for await (const at of turns.each(otherPartitions(here, [...places.values()]))) {
+    places.set(keyOf(at), { ...at, committed: null, metadata: null, member: null })
+  }
   const lags = await lagsOf(here, places.values())
   return Array.from(places.values(), (place) => ({
     ...place,
@@ -66,8 +70,14 @@ async function consumerRows(
   }))
 }
 
+/** The partitions of the same topics that are not listed. */
+function otherPartitions({ admin }: Here, listed: readonly TopicPartition[]): TopicPartition[] {
+  return partitionsWithoutCommit(listed, [], (topic) => admin.partitionCount(topic))
+}
+
 async function shareRows(here: Here, { groupId }: DescribedGroup): Promise<OffsetRow[]> {
-  const progress = await findShareOffsets(here.kafka.cluster, groupId)
+  const known = await findShareOffsets(here.kafka.cluster, groupId)
+  const progress = [...known, ...otherPartitions(here, known).map(unstartedQueue)]
   const ends = await endsOf(here, progress)
   return progress.map(({ topic, partition, startOffset, lag, ...figures }) => ({
     ...{ topic, partition, committed: startOffset, metadata: null, member: null, lag },

@@ -3,7 +3,7 @@
 import { keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
 import { Turns } from '../../env/turns.ts'
 import type { Here } from './here.ts'
-import { endsAhead } from './leaders.ts'
+import { endsAhead, extentsOf } from './leaders.ts'
 
 export interface GroupPosition extends TopicPartition {
   /** Null: only the end is wanted. */
@@ -51,6 +51,32 @@ export async function lagsOf(here: Here, positions: Iterable<GroupPosition>): Pr
       return found === undefined ? null : Math.max(0, found.end - committed - found.skipped)
     },
   }
+}
+
+/** What a group's lag leaves out. */
+export interface Uncommitted {
+  readonly partitions: number
+  readonly records: number | null
+}
+
+/** Asks once for the partitions without a commit of many groups. The returned function sums up those of one group. */
+export async function uncommittedOf(
+  here: Here,
+  partitions: Iterable<TopicPartition>,
+): Promise<(ofGroup: readonly TopicPartition[]) => { readonly uncommitted?: Uncommitted }> {
+  const distinct = new Map<string, TopicPartition>()
+  for await (const { topic, partition } of new Turns(here.timers).each(partitions)) {
+    distinct.set(keyOf({ topic, partition }), { topic, partition })
+  }
+  const extents = await extentsOf(here, [...distinct.values()])
+  const retained = (at: TopicPartition): number | null => {
+    const extent = extents.get(keyOf(at))
+    return extent === undefined ? null : Math.max(0, extent.end - extent.logStart)
+  }
+  return (ofGroup) =>
+    ofGroup.length === 0
+      ? {}
+      : { uncommitted: { partitions: ofGroup.length, records: sumOfKnown(ofGroup.map(retained)) } }
 }
 
 /** Null if one of them is: a partial sum would look like progress. */

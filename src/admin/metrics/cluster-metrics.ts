@@ -16,6 +16,7 @@ import {
   SkippedOffsets,
   type SkippedOffsetsOptions,
 } from './skipped-offsets.ts'
+import { declareUncommittedPartitions } from './uncommitted-partitions.ts'
 
 export interface ClusterParts {
   readonly nodeId: NodeId
@@ -85,6 +86,7 @@ export function declareClusterMetrics(metrics: Metrics, parts: ClusterParts): vo
     if (end === undefined) return undefined
     return Math.max(0, end - offset - skipped.of({ topic, partition, offset, readCommitted: true }))
   })
+  declareUncommittedPartitions(metrics, groups, controller)
   share.declareMetrics(metrics, {
     endOf: (topic, partition) => ends.of(topic, partition),
     skippedFrom: (position) => skipped.withDeleted(position),

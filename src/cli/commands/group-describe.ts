@@ -8,11 +8,15 @@ import {
   describeGroup,
   type GroupProgress,
   groupProgress,
+  uncommittedPartitions,
+  unstartedQueue,
 } from '../../client/admin-groups.ts'
+import type { Cluster } from '../../client/cluster.ts'
 import type { DescribedGroup } from '../../client/group-descriptions.ts'
 import { byTopic, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
 import { findShareOffsets, type QueueProgress } from '../../client/share/admin-share-offsets.ts'
 import { findHeldPartitions } from '../../client/transactions/held-partitions.ts'
+import { plural } from '../amounts.ts'
 import { type AccessOptions, withAccess, withCluster } from '../cluster-access.ts'
 import type { DataWorld } from '../data-world.ts'
 import { heldBackNote } from '../held-back-note.ts'
@@ -25,12 +29,16 @@ interface Given extends AccessOptions {
   readonly members?: boolean
 }
 
-type QueueRow = QueueProgress & { readonly waiting: number | null }
+type QueueRow = QueueProgress &
+  Pick<GroupProgress, 'retained'> & { readonly waiting: number | null }
 
 const helpEnd = `
 Lag counts neither transaction markers nor aborted records. For a share group, "waiting" and "in flight" are the unfinished records;
 the other figures are totals since its offsets were last reset. "archived" counts the records that were rejected or ran out of
-attempts, and "dead-lettered" those among them that have a dead letter.`
+attempts, and "dead-lettered" those among them that have a dead letter.
+
+A partition without a committed offset has no lag, because the consumer decides where it starts. A note counts these partitions and
+their records.`
 
 export function describeGroupCommand(world: () => DataWorld): Command {
   return withAccess(withTarget(new Command('describe'), 'group'))
@@ -53,11 +61,14 @@ export function describeGroupCommand(world: () => DataWorld): Command {
           if (given.json === true)
             return here.output.write(`${JSON.stringify({ ...group, progress, heldBack })}\n`)
           const note = heldBackNote(heldBack, suggested(here, given, 'transaction list'))
-          const body = given.members === true ? [members(group)] : tables()
+          const body =
+            given.members === true
+              ? [members(group)]
+              : [...tables(), ...uncommittedNote(group, progress)]
           return here.output.write([headOf(group), ...body, ...note].join('\n'))
         }
         if (group.type === 'share') {
-          const rows = (await findShareOffsets(cluster, groupId)).map(queueRow).toSorted(byPlace)
+          const rows = await queueRows(cluster, group)
           // A partition has any number of members, so they get a table of their own.
           return show(rows, () => [
             queue(rows),
@@ -108,6 +119,45 @@ function offsets(group: DescribedGroup, progress: readonly GroupProgress[]): str
     return [at.topic, at.partition, ...figures, memberId, hostOf(clientHost)]
   })
   return textTable(['topic', 'partition', 'committed', 'end', 'lag', 'member', 'host'], rows)
+}
+
+/** One line, or none if every partition has an offset. */
+function uncommittedNote(
+  { type }: DescribedGroup,
+  progress: readonly Pick<GroupProgress, 'retained'>[],
+): string[] {
+  const counts = progress.flatMap(({ retained }) => (retained === undefined ? [] : [retained]))
+  if (counts.length === 0) return []
+  const [offset, config] =
+    type === 'share'
+      ? ['a start offset', 'share.auto.offset.reset']
+      : ['a committed offset', "the consumer's auto.offset.reset"]
+  const subject = `${plural(counts.length, 'partition')} without ${offset}`
+  if (counts.every((count) => count === 0)) return [`no lag is shown for ${subject} or records\n`]
+  const records = counts.includes(null)
+    ? 'an unknown number of records'
+    : `up to ${plural(
+        counts.reduce<number>((sum, count) => sum + (count ?? 0), 0),
+        'record',
+      )}`
+  return [
+    `the lag leaves out ${subject}, with ${records}; ${config} decides whether they are read\n`,
+  ]
+}
+
+async function queueRows(cluster: Cluster, group: DescribedGroup): Promise<QueueRow[]> {
+  const known = await findShareOffsets(cluster, group.groupId)
+  const started = known.filter(({ startOffset }) => startOffset !== null)
+  const rows = new Map(known.map((one) => [keyOf(one), queueRow(one)]))
+  for (const { topic, partition, retained } of await uncommittedPartitions(
+    cluster,
+    started,
+    known,
+  )) {
+    const at = { topic, partition }
+    rows.set(keyOf(at), { ...(rows.get(keyOf(at)) ?? queueRow(unstartedQueue(at))), retained })
+  }
+  return [...rows.values()].toSorted(byPlace)
 }
 
 function queueRow(one: QueueProgress): QueueRow {

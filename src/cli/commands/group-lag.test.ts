@@ -62,3 +62,40 @@ test('deleted records are not the lag of an idle share group, whichever node hol
     )
   }
 })
+
+test('partitions without a commit are listed and counted, not left out', async () => {
+  const config = {
+    'share.coordinator.state.topic.num.partitions': '1',
+    'offsets.topic.num.partitions': '1',
+  }
+  const cluster = await SimCluster.start({ config })
+  const chronik = new SimCommands(cluster)
+  await cluster.create('three', { assignments: [[1], [2], [3]] })
+  await chronik.out('produce three -p 1', { input: 'a\nb\nc\n' })
+  await chronik.out('topic trim three -p 1 --before 1 --yes')
+  const uncommitted = async (group: string): Promise<number> => {
+    const all = [1, 2, 3].map((id) => cluster.node(id).metrics)
+    await cluster.settle(Promise.all(all.map((metrics) => metrics.refresh())))
+    const name = 'chronik_group_uncommitted_partitions'
+    return all.reduce((sum, one) => sum + one.sum(name, { group }), 0)
+  }
+  for (const group of ['readers', 'workers --share']) {
+    await chronik.out(`group reset-offsets ${group} --topic three:0 --to-earliest --execute`)
+    const described = await chronik.out(`group describe ${group.split(' ')[0]}`)
+    assert.match(described, /three +1 +-.*\nthree +2 +-/)
+    assert.match(
+      described,
+      /the lag leaves out 2 partitions without a \w+ offset, with up to 2 records/,
+    )
+  }
+  assert.equal(await uncommitted('readers'), 2)
+  await chronik.out('group reset-offsets readers --topic three --to-earliest --execute')
+  assert.doesNotMatch(await chronik.out('group describe readers'), /without/)
+  assert.equal(await uncommitted('readers'), 0)
+
+  const idle = chronik.start('consume three --group idle --from end')
+  await cluster.pass(10_000)
+  assert.equal(await uncommitted('idle'), 3)
+  idle.stop()
+  await idle.result()
+})

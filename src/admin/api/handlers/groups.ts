@@ -14,7 +14,7 @@ import { notAllowed } from '../access.ts'
 import { exists, listGroupsOf, stateOf, summariesOf } from '../group-facts.ts'
 import { offsetRowsOf, queueTotals } from '../group-offsets.ts'
 import type { Handlers, Here } from '../here.ts'
-import { sumOfKnown } from '../lag.ts'
+import { sumOfKnown, uncommittedOf } from '../lag.ts'
 import {
   allPartitions,
   checkPartitions,
@@ -166,6 +166,8 @@ async function detailOf(here: Here, id: string, may: May): Promise<GroupDetail> 
     list.filter(({ topic }) => mayDescribeTopic(may, topic))
   const offsets = visible(await offsetRowsOf(here, group, coordinator))
   const started = offsets.filter((one) => one.committed !== null && exists(here, one))
+  const omitted = offsets.filter((one) => one.committed === null && exists(here, one))
+  const uncommitted = await uncommittedOf(here, omitted)
   return {
     id,
     type: group.type,
@@ -174,6 +176,7 @@ async function detailOf(here: Here, id: string, may: May): Promise<GroupDetail> 
     members: group.members.length,
     coordinator: coordinator.nodeId ?? null,
     lag: sumOfKnown(started.map(({ lag }) => lag)),
+    ...uncommitted(omitted),
     queue: group.type === 'share' ? queueTotals(started) : null,
     memberList: group.members.map((member) => {
       const partitions = visible(member.assignment)

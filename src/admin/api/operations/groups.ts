@@ -53,9 +53,25 @@ const groupRow = {
   members: whole(),
   coordinator: about('The node id of the group coordinator.', z.nullable(index())),
   lag: about(
-    'The sum of high watermark minus committed offset over all partitions, without transaction markers and aborted records. ' +
-      'For a share group, the records that are waiting or in flight. Null if a partition leader did not respond.',
+    'The sum of high watermark minus committed offset over the partitions that have one, without transaction markers and ' +
+      'aborted records. For a share group, the records that are waiting or in flight. Null if a partition leader did not respond.',
     z.nullable(whole()),
+  ),
+  uncommitted: about(
+    "What `lag` leaves out: the partitions of the group's topics that have no committed offset, or in a share group no start " +
+      'offset. Absent if there are none.',
+    z.optional(
+      named(
+        'Uncommitted',
+        z.strictObject({
+          partitions: whole(),
+          records: figure(
+            'The sum of their high watermarks minus their log start offsets, which is the most that they can add to the lag. ' +
+              'Null if a partition leader did not respond.',
+          ),
+        }),
+      ),
+    ),
   ),
 }
 
@@ -78,7 +94,7 @@ const groupDetail = named(
       }),
     ),
     offsets: about(
-      'Every partition that has a committed offset or is assigned to a member.',
+      'Every partition of the topics in which the group has a committed offset or an assignment.',
       z.array(
         z.strictObject({
           ...topicPartition,
@@ -90,7 +106,10 @@ const groupDetail = named(
             'The high watermark; null if the leader did not respond.',
             z.nullable(whole()),
           ),
-          lag: z.nullable(whole()),
+          lag: about(
+            'Null without a committed offset, or if the leader did not respond.',
+            z.nullable(whole()),
+          ),
           metadata: z.nullable(z.string()),
           member: about(
             'The member that the partition is assigned to; null in a share group, whose members share partitions.',

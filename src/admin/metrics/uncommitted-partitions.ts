@@ -1,0 +1,52 @@
+// Counts the partitions that `chronik_group_lag_records` has no series for, because the group has committed no offset there.
+
+import type { Metrics } from '../../base/metrics/registry.ts'
+import type { MetadataView } from '../../controller/metadata-view.ts'
+import type { GroupCoordinator } from '../../groups/group-coordinator.ts'
+import type { Group } from '../../groups/group.ts'
+
+/** Offsets and topics that are looked at before other work has its turn. */
+const LOOKUPS_PER_TURN = 5_000
+
+export function declareUncommittedPartitions(
+  metrics: Metrics,
+  groups: Pick<GroupCoordinator, 'coordinated'>,
+  controller: Pick<MetadataView, 'image'>,
+): void {
+  metrics.readEach(
+    'gauge',
+    {
+      name: 'chronik_group_uncommitted_partitions',
+      help: 'Partitions that have no lag series, because the consumer group reads their topic but has no offset in them; absent if 0',
+      labels: ['group', 'topic'],
+    },
+    function* () {
+      const { topics } = controller.image
+      let lookups = 0
+      for (const { group, committed } of groups.coordinated()) {
+        const commits = new Map<string, number>()
+        if (hasKnownSubscription(group)) {
+          for (const topic of topics.keys()) if (group.isSubscribedTo(topic)) commits.set(topic, 0)
+          lookups += topics.size
+        }
+        for (const { topic, partition } of committed) {
+          const exists = partition < (topics.get(topic)?.partitions.length ?? 0)
+          if (exists) commits.set(topic, (commits.get(topic) ?? 0) + 1)
+          lookups++
+        }
+        for (const [topic, count] of commits) {
+          const value = (topics.get(topic)?.partitions.length ?? 0) - count
+          if (value > 0) yield { labels: [group.groupId, topic], value }
+        }
+        if (++lookups < LOOKUPS_PER_TURN) continue
+        lookups = 0
+        yield undefined
+      }
+    },
+  )
+}
+
+/** A classic group whose subscriptions cannot be parsed claims every name, even one that no topic can have. */
+function hasKnownSubscription(group: Group): boolean {
+  return group.type !== 'share' && group.memberCount > 0 && !group.isSubscribedTo('')
+}
