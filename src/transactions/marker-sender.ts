@@ -58,10 +58,13 @@ export class MarkerSender {
     const { offsetsTopic } = this.#options.cluster
     const deliver = (targets: readonly MarkerTarget[]) =>
       Promise.all(targets.map((target) => this.#deliver(round, target)))
-    await this.#awaitTopics(round)
-    // Offsets go last, so that a committed offset implies committed output. Backups rely on that.
-    await deliver([...round.remaining].filter(({ topic }) => topic !== offsetsTopic))
-    await deliver([...round.remaining])
+    const offsets = [...round.remaining].filter(({ topic }) => topic === offsetsTopic)
+    const output = [...round.remaining].filter(({ topic }) => topic !== offsetsTopic)
+    const outputMarked = this.#awaitTopics(round).then(() => deliver(output))
+    // A commit's offsets go last, so that a committed offset implies committed output. Backups rely on that. An abort needs no order, and
+    // its group can't fetch stable offsets until the marker is written.
+    if (round.marker.committed) await outputMarked
+    await Promise.all([outputMarked, deliver(offsets)])
   }
 
   /**

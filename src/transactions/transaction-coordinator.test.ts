@@ -28,6 +28,25 @@ test('a commit is answered before its markers, and the offsets get theirs last',
   assert.deepEqual([a.markers.length, offsets.markers[0]?.committed], [1, true])
 })
 
+for (const obstacle of ['an offline partition', 'stale metadata']) {
+  test(`the offsets of an aborted transaction do not wait for ${obstacle}`, async () => {
+    const { a, offsets, topics, metadata, begin, now, stateOf, time, coordinator } =
+      await coordinatorRig()
+    const producer = await begin(['offsets', 'a'])
+    if (obstacle === 'stale metadata') topics.delete('a')
+    else a.markerError = NOT_LEADER_OR_FOLLOWER
+    metadata.isCaughtUp = false
+    await now(coordinator.end('t', { ...producer, committed: false, clientVersion: 0 }, 0))
+    await time.advance(300)
+    assert.deepEqual([await stateOf(), offsets.markers[0]?.committed], ['PrepareAbort', false])
+    topics.set('a', a)
+    a.markerError = NONE
+    await time.advance(50)
+    assert.equal(await stateOf(), 'CompleteAbort')
+    assert.deepEqual([a.markers.length, offsets.markers.length], [1, 1])
+  })
+}
+
 test('a timeout does not decide a transaction whose commit has an unknown outcome', async () => {
   const { a, log, begin, commit, now, stateOf, time } = await coordinatorRig({
     [TIMEOUT_CHECK]: '500',

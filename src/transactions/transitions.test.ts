@@ -118,12 +118,11 @@ test("a new producer aborts the open transaction, and the zombie never gets its 
 
 test('a producer that timed out cannot commit, and can go on', () => {
   const m = ongoingAt(0)
+  const commits = () => [m.end(p(1, 0), 'commit', 2), m.end(p(1, 0), 'commit', 0)]
   m.timeOut()
+  assert.deepEqual(commits(), Array(2).fill('PRODUCER_FENCED'))
   m.complete()
-  assert.deepEqual(
-    [m.end(p(1, 0), 'commit', 2), m.end(p(1, 0), 'commit', 0)],
-    ['INVALID_TXN_STATE', 'PRODUCER_FENCED'],
-  )
+  assert.deepEqual(commits(), Array(2).fill('PRODUCER_FENCED'))
   assert.deepEqual([m.end(p(1, 0), 'abort', 2), m.init(p(1, 0))], ['1/1', '1/1'])
   assert.deepEqual(
     [m.init(p(1, 1)), m.init(p(1, 1)), m.init(p(1, 0))],
@@ -151,4 +150,47 @@ test('exhausted epochs rotate the producer id, after markers with the old one', 
   bumped.end(p(1, MAX), 'abort', 0)
   bumped.complete()
   assert.deepEqual([bumped.init(p(1, MAX)), bumped.init(p(1, MAX))], ['2/0', '2/0'])
+})
+
+test('a commit after the timeout is fenced also where the abort rotated the producer id', () => {
+  const m = ongoingAt(MAX)
+  m.timeOut()
+  assert.deepEqual(
+    [m.end(p(1, MAX), 'commit', 2), m.end(p(2, 0), 'abort', 2)],
+    ['PRODUCER_FENCED', 'wait'],
+  )
+  m.complete()
+  assert.deepEqual(
+    [m.end(p(1, MAX), 'commit', 2), m.end(p(1, MAX), 'abort', 2)],
+    ['PRODUCER_FENCED', '2/0'],
+  )
+})
+
+test("EndTxn of version 2 follows Kafka's decision table", () => {
+  const [FENCED, INVALID] = ['PRODUCER_FENCED', 'INVALID_TXN_STATE']
+  const after = (result: 'commit' | 'abort') => (m: Machine) => {
+    m.end(p(1, 0), result, 2)
+    m.complete()
+  }
+  const empty = (m: Machine): void => {
+    m.timeOut()
+    m.complete()
+    m.init(p(1, 0))
+  }
+  // An abort with the previous and the current epoch, then a commit with each.
+  const table = [
+    [empty, [FENCED, '1/2', FENCED, INVALID]],
+    [after('abort'), ['1/1', '1/2', FENCED, INVALID]],
+    [after('commit'), [INVALID, '1/2', '1/1', INVALID]],
+  ] as const
+  for (const [prepare, expected] of table) {
+    const responses = (['abort', 'commit'] as const).flatMap((result) =>
+      [0, 1].map((epoch) => {
+        const m = ongoingAt(0)
+        prepare(m)
+        return m.end(p(1, epoch), result, 2)
+      }),
+    )
+    assert.deepEqual(responses, expected)
+  }
 })

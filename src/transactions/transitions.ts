@@ -187,10 +187,17 @@ export function decideEnd(
   const state = committed ? 'PrepareCommit' : 'PrepareAbort'
   if (isRepeatedEnd(current, request)) {
     // The decision is durable, so the response need not wait for the markers.
-    if (isCommitted(current) !== committed) return respondWith(ErrorCode.INVALID_TXN_STATE)
-    return { kind: 'respond', errorCode: ErrorCode.NONE, producer: continuingProducer(current) }
+    if (isCommitted(current) === committed) {
+      return { kind: 'respond', errorCode: ErrorCode.NONE, producer: continuingProducer(current) }
+    }
+    // The commit lost to the coordinator's abort. Clients can recover from being fenced, but not from an invalid state (KAFKA-20785).
+    const isOvertaken = committed && clientVersion === 2
+    return respondWith(isOvertaken ? ErrorCode.PRODUCER_FENCED : ErrorCode.INVALID_TXN_STATE)
   }
-  if (isPrepared(current)) return WAIT
+  // Only the producer that goes on waits for the markers, which an offline partition may delay for long.
+  if (isPrepared(current)) {
+    return isCurrent(continuingProducer(current), request) ? WAIT : notCurrent(current, request)
+  }
   if (!isCurrent(current, request)) return notCurrent(current, request)
   // A version 2 producer can't know whether its batches joined a transaction, so it may abort one that never began.
   if (current.state !== 'Ongoing' && (committed || clientVersion !== 2)) {
@@ -285,7 +292,7 @@ function isCommitted({ state }: TransactionMetadata): boolean {
   return state === 'PrepareCommit' || state === 'CompleteCommit'
 }
 
-function isCurrent(current: TransactionMetadata, producer: ProducerIdAndEpoch): boolean {
+function isCurrent(current: ProducerIdAndEpoch, producer: ProducerIdAndEpoch): boolean {
   const { producerId, producerEpoch } = producer
   return current.producerId === producerId && current.producerEpoch === producerEpoch
 }

@@ -87,9 +87,9 @@ Prepared(outcome, epoch, version) ==
   [state EXCEPT !.phase = "prepare", !.outcome = outcome, !.epoch = epoch, !.version = version,
                 !.round = @ + 1]
 
-\* The markers that a coordinator sends while it waits for `waiting`.
+\* The markers that a coordinator sends while it waits for `waiting`. Only a commit marks its offsets last.
 Sent(record, waiting, byTerm) ==
-  LET due == IF waiting = {"offsets"} \/ Broken("offsets-marked-first")
+  LET due == IF record.outcome = "abort" \/ waiting = {"offsets"} \/ Broken("offsets-marked-first")
              THEN waiting ELSE waiting \ {"offsets"}
   IN {[to |-> p, outcome |-> record.outcome, epoch |-> record.epoch, version |-> record.version,
        round |-> record.round, term |-> byTerm, retried |-> TRUE, fresh |-> TRUE] : p \in due}

@@ -64,7 +64,7 @@ export const transactionVariants: readonly TransactionVariant[] = [
   },
   {
     name: 'offsets-marked-first',
-    breaks: 'the marker for `__consumer_offsets` does not wait for the other markers',
+    breaks: "a commit's marker for `__consumer_offsets` does not wait for the other markers",
     bounds: { ...v2, transactions: 1, offsets: true },
   },
   {
