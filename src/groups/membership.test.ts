@@ -335,6 +335,22 @@ test('a static member comes back under a new id without a rebalance', async () =
   }
 })
 
+test('a static member that comes back has its own client id, and rebalances if its topics differ', async () => {
+  const rig = new GroupRig()
+  const join = (...topics: string[]) =>
+    rig.join({
+      groupInstanceId: 'a',
+      protocols: [{ name: 'range', metadata: subscription(...topics) }],
+    })
+  const [first] = await rig.form(join('t', 'u'))
+  await rig.sync({ memberId: first!.memberId, groupInstanceId: 'a' })
+  rig.clientId = 'successor'
+  assert.equal((await join('u', 't')).generationId, 1)
+  assert.equal((await rig.describe()).members[0]?.clientId, 'successor')
+  const { generationId, skipAssignment } = await join('u')
+  assert.deepEqual([generationId, skipAssignment], [2, false])
+})
+
 test('a static member that was replaced while it waited is fenced; an unwritten replacement is taken back', async () => {
   const rig = new GroupRig()
   const first = rig.join({ groupInstanceId: 'a' })

@@ -262,7 +262,15 @@ export class ClassicGroup implements Group {
   }
 
   /** A static member came back under a new id: it takes the place of the old one, whose requests are fenced. */
-  replaceStatic(groupInstanceId: string, oldId: string, newId: string): ClassicMember {
+  replaceStatic(
+    groupInstanceId: string,
+    oldId: string,
+    {
+      memberId: newId,
+      clientId,
+      clientHost,
+    }: Pick<ClassicMember, 'memberId' | 'clientId' | 'clientHost'>,
+  ): ClassicMember {
     const old = this.members.get(oldId)
     assert(old !== undefined, () => `group ${this.groupId} has no member ${oldId}`)
     const fenced = { errorCode: ErrorCode.FENCED_INSTANCE_ID }
@@ -271,7 +279,7 @@ export class ClassicGroup implements Group {
     old.expiry?.cancel()
     const wasLeader = this.isLeader(oldId)
     this.remove(oldId)
-    const member = new ClassicMember({ ...old, memberId: newId })
+    const member = new ClassicMember({ ...old, memberId: newId, clientId, clientHost })
     assert(member.groupInstanceId === groupInstanceId, () => `${oldId} is not ${groupInstanceId}`)
     this.#insert(member)
     if (wasLeader || this.leader === null) this.leader = newId
@@ -373,6 +381,14 @@ export class ClassicGroup implements Group {
   isSubscribedTo(topic: string): boolean {
     if (this.protocolType !== CONSUMER_PROTOCOL_TYPE) return false
     return this.#subscribedTopics?.has(topic) ?? true
+  }
+
+  /** Whether the two members subscribe to different topics. Other parts of a subscription, such as owned partitions, change with every restart. */
+  differInTopics(a: ClassicMember, b: ClassicMember): boolean {
+    if (this.protocolType !== CONSUMER_PROTOCOL_TYPE) return false
+    const topicsOf = (member: ClassicMember): Set<string> =>
+      new Set(subscribedTopics(member.metadata(this.protocolName)))
+    return topicsOf(a).symmetricDifference(topicsOf(b)).size > 0
   }
 
   #computeSubscribedTopics(): ReadonlySet<string> | undefined {

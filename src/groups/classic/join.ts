@@ -178,11 +178,18 @@ export class Joins {
     ids: { readonly groupInstanceId: string; readonly oldId: string; readonly newId: string },
   ): void {
     const leaderBefore = group.leader ?? ''
-    const member = group.replaceStatic(ids.groupInstanceId, ids.oldId, ids.newId)
-    const { protocols, rebalanceTimeoutMs, sessionTimeoutMs } = member
+    const old = group.members.get(ids.oldId)!
+    const { clientId, clientHost } = join.context
+    const successor = { memberId: ids.newId, clientId, clientHost }
+    const member = group.replaceStatic(ids.groupInstanceId, ids.oldId, successor)
     group.update(member, join, join.answer)
     this.#rebalancer.touch(group, member)
-    if (group.state === 'Stable' && group.protocolName === group.selectProtocol()) {
+    // Kafka keeps the assignment even if the topics have changed, and then nobody reads the partitions of a dropped or an added topic.
+    const keepsAssignment =
+      group.state === 'Stable' &&
+      group.protocolName === group.selectProtocol() &&
+      !group.differInTopics(old, member)
+    if (keepsAssignment) {
       void this.#world.persist(group, group.toMetadata()).then((error) => {
         // A generation that was formed meanwhile has answered it, and it goes on under its new id.
         if (member.awaitingJoin !== join.answer) return
@@ -193,8 +200,8 @@ export class Joins {
         group.answerJoin(member, { ...failedJoin(''), errorCode: error })
         // Who joined meanwhile may support only what the member says of itself now.
         if (!group.is('Stable')) return
-        group.update(member, { protocols, rebalanceTimeoutMs, sessionTimeoutMs }, undefined)
-        const restored = group.replaceStatic(ids.groupInstanceId, ids.newId, ids.oldId)
+        group.update(member, old, undefined)
+        const restored = group.replaceStatic(ids.groupInstanceId, ids.newId, old)
         this.#rebalancer.touch(group, restored)
       })
     } else if (group.is('Stable', 'CompletingRebalance')) {

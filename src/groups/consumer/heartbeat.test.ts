@@ -197,6 +197,36 @@ test('a static member keeps its partitions over a restart, without a rebalance',
   assert.equal(b.partitions, ALL)
 })
 
+for (const [from, to] of [
+  [{ subscribedTopicNames: null, subscribedTopicRegex: 't.*' }, { subscribedTopicNames: ['u'] }],
+  [{ subscribedTopicNames: ['t'] }, { subscribedTopicNames: null, subscribedTopicRegex: 'u.*' }],
+]) {
+  for (const memberId of ['a', 'a2']) {
+    const kind = from!.subscribedTopicNames === null ? 'pattern' : 'topics'
+    const who = memberId === 'a' ? 'a member that rejoins' : "a static member's successor"
+    test(`${who} inherits neither the ${kind} nor the rack nor the assignor`, async () => {
+      const rig = await ConsumerRig.open()
+      const a = rig.member('a', { instanceId: 'i', rackId: 'r', serverAssignor: 'range', ...from })
+      const b = rig.member('b')
+      await rig.converge(a, b)
+      await rig.time.advance(1_000)
+      await rig.converge(a, b)
+      assert.equal(a.owned[0]?.partitions.length, 2)
+      if (memberId !== 'a') await a.send({ memberEpoch: -2 })
+      const next = rig.member(memberId, { instanceId: 'i', ...to })
+      await rig.converge(next, b)
+      await rig.time.advance(1_000)
+      await rig.converge(next, b)
+      assert.deepEqual([next.partitions, b.partitions], ['u0', ALL])
+      const { assignorName, members } = await rig.described()
+      assert.deepEqual(
+        [assignorName, members.map(({ rackId }) => rackId)],
+        ['uniform', [null, null]],
+      )
+    })
+  }
+}
+
 test('assignments follow topics, subscriptions and the chosen assignor', async () => {
   const { rig, a, b } = await pair()
   rig.topics.set('t', 6)

@@ -179,7 +179,9 @@ function advance(
   context: ConsumerHeartbeatContext,
 ): ConsumerHeartbeatResponse {
   const { memberId, memberEpoch: knownEpoch, topicPartitions: owned } = request
-  const member = updatedMember(group.members.get(memberId) ?? NEW_MEMBER, request, context)
+  // A join states the whole member, so nothing is inherited from a static predecessor or an earlier membership.
+  const known = knownEpoch === JOIN_EPOCH ? NEW_MEMBER : group.members.get(memberId)!
+  const member = updatedMember(known, request, context)
   const isResubscribed = updateMember(group, batch, memberId, member)
   const isRecent = isResubscribed || group.pacing.sinceChangeMs(memberId) < NEWCOMER_MS
   const forNewcomer = isRecent && group.target(memberId).length === 0

@@ -158,7 +158,7 @@ function heartbeatIntervalMs(group: ShareGroup, configs: GroupConfigs): number {
 function updateMember(
   group: ShareGroup,
   batch: GroupBatch,
-  { memberId, rackId, subscribedTopicNames: asked }: ShareHeartbeatRequest,
+  { memberId, memberEpoch, rackId, subscribedTopicNames: asked }: ShareHeartbeatRequest,
   { clientId, clientHost }: GroupRequestContext,
 ): boolean {
   const before = group.members.get(memberId)
@@ -168,7 +168,10 @@ function updateMember(
     topics === known ||
     (topics.length === known.length && topics.every((name, i) => name === known[i]))
   const after: ShareMember = {
-    ...{ clientId, clientHost, rackId: rackId ?? before?.rackId ?? null },
+    clientId,
+    clientHost,
+    // Null means "unchanged", except in a join, which states the whole member.
+    rackId: memberEpoch === JOIN_EPOCH ? rackId : (rackId ?? before?.rackId ?? null),
     subscribedTopicNames: topics,
   }
   const isSameClient =
