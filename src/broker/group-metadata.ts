@@ -1,5 +1,6 @@
 // What the group coordinator asks of the cluster's metadata.
 
+import { asLeaderEpoch } from '../base/brand.ts'
 import type { MetadataView } from '../controller/metadata-view.ts'
 import { levelOf, logIdOf, OFFSETS_TOPIC } from '../controller/metadata-image.ts'
 import type { GroupMetadataPort } from '../groups/group-api.ts'
@@ -9,7 +10,7 @@ import type { LogHost } from '../replicated/replicated-log.ts'
 
 export function groupMetadata(
   controller: MetadataView,
-  host: Pick<LogHost, 'leaderOf'>,
+  host: Pick<LogHost, 'leaderOf' | 'get'>,
 ): GroupMetadataPort {
   const topic = (name: string) => controller.image.topics.get(name)
   let changed = controller.image
@@ -22,7 +23,15 @@ export function groupMetadata(
     partitionCount: (name) => topic(name)?.partitions.length,
     leaderEpoch: (name, partition) => {
       const image = topic(name)
-      return image === undefined ? undefined : host.leaderOf(logIdOf(image, partition))?.epoch
+      if (image === undefined) return undefined
+      const id = logIdOf(image, partition)
+      // During an election only a replica knows the epoch.
+      return host.leaderOf(id)?.epoch ?? host.get(id)?.epochs.last
+    },
+    endOfEpoch: (name, partition, epoch) => {
+      const image = topic(name)
+      const log = image && host.get(logIdOf(image, partition))
+      return log?.epochs.endOf(asLeaderEpoch(epoch), log.logEnd.offset)?.end
     },
     topicName: (topicId) => controller.image.topicsById.get(topicId)?.name,
     hasController: () => controller.controllerId !== undefined,

@@ -120,8 +120,10 @@ export interface GroupMetadataPort {
   /** Undefined: there is no such topic. */
   partitionCount(topic: string): number | undefined
   topicName(topicId: string): string | undefined
-  /** Of the partition's leader, as far as it is known here. */
+  /** The partition's latest leader epoch, as far as it is known here. */
   leaderEpoch(topic: string, partition: number): number | undefined
+  /** Where a leader epoch ends in this node's replica, as OffsetForLeaderEpoch reports it. Undefined without a replica that has reached it. */
+  endOfEpoch(topic: string, partition: number, epoch: number): number | undefined
   /** A controller is in reach: whatever was deleted is known here before anything else gets its name. */
   hasController(): boolean
   /** True once this node knows of everything that was committed before the call; false where that can't be told now. */

@@ -87,7 +87,7 @@ export async function appendOffsets(
       retentionTimeMs < 0 ? -1 : Math.min(nowMs + retentionTimeMs, Number.MAX_SAFE_INTEGER),
   }
   const isOfMember = request.generationIdOrMemberEpoch >= 0
-  const epochOfNonMember = context.isOfLink === true ? LINKED_OFFSET_EPOCH : NO_EPOCH
+  const isOfLink = context.isOfLink === true && !isOfMember
   const offsets: CommittedEntry[] = []
   /** What each partition is told unless the commit itself fails. */
   const answers = request.topics.map((topic) => {
@@ -101,7 +101,9 @@ export async function appendOffsets(
         }
         const entry = {
           offset: committedOffset,
-          leaderEpoch: isOfMember ? epochOf(name, partition, metadata) : epochOfNonMember,
+          leaderEpoch: isOfLink
+            ? LINKED_OFFSET_EPOCH
+            : epochOf(name, partition, isOfMember, metadata),
           metadata: partition.committedMetadata ?? '',
           topicId: metadata.topicId(name),
           ...times,
@@ -125,17 +127,23 @@ export async function appendOffsets(
 }
 
 /**
- * -1 where the partition's log can't have the epoch. Offsets may have been brought from Apache Kafka, with the epochs of the log there, by
- * tools (which commit without a generation) or by members. Consumers compare them with the log here: they would reset their position for
- * an epoch that it never had, and find no leader while its epoch seems older. Without one they trust the offset.
+ * The committed leader epoch, or -1 where it may be another cluster's and would mislead a consumer. A consumer finds no leader while the
+ * partition's epoch is below the committed one, and takes an epoch that ends below the offset for a truncation, so it moves back
+ * (KIP-320). Without an epoch it trusts the offset.
  */
 function epochOf(
   topic: string,
-  { partitionIndex, committedLeaderEpoch }: RequestPartition,
+  { partitionIndex, committedOffset, committedLeaderEpoch: epoch }: RequestPartition,
+  isOfMember: boolean,
   metadata: GroupMetadataPort,
 ): number {
   const current = metadata.leaderEpoch(topic, partitionIndex) ?? NO_EPOCH
-  return committedLeaderEpoch <= current ? Math.max(committedLeaderEpoch, NO_EPOCH) : NO_EPOCH
+  if (epoch < 0 || epoch > current) return NO_EPOCH
+  // A member has read its records here. The current epoch has not ended, and epoch 0 ends at the log end (`EpochTable.endOf`).
+  if (isOfMember || epoch === current || epoch === 0) return epoch
+  // Tools that copy offsets between clusters commit without a generation, as do consumers that use `assign()`.
+  const endOffset = metadata.endOfEpoch(topic, partitionIndex, epoch)
+  return endOffset !== undefined && committedOffset <= endOffset ? epoch : NO_EPOCH
 }
 
 export function refusedCommit(

@@ -109,7 +109,7 @@ test('members commit in their generation, strangers do not', async () => {
   )
 })
 
-test('an epoch is committed only by a member, and where the log can have it: others come from Apache Kafka', async () => {
+test('a leader epoch is stored unless it may come from another cluster and would mislead a consumer', async () => {
   const rig = new GroupRig()
   const [one] = await rig.form(rig.enter())
   assert.ok(one)
@@ -117,11 +117,11 @@ test('an epoch is committed only by a member, and where the log can have it: oth
   await rig.sync({ memberId })
   const epochAfter = async (
     committedLeaderEpoch: number,
-    claim: { groupId: string; memberId?: string; generation: number },
+    claim: { groupId: string; memberId?: string; generation: number; name?: string },
   ) => {
-    const { groupId, memberId: id = '', generation } = claim
+    const { groupId, memberId: id = '', generation, name = 't' } = claim
     const partition = { partitionIndex: 0, committedOffset: 7, committedLeaderEpoch }
-    const topics = [{ name: 't', partitions: [{ ...partition, committedMetadata: null }] }]
+    const topics = [{ name, partitions: [{ ...partition, committedMetadata: null }] }]
     const { topics: answers } = await rig.commit({
       ...{ groupId, memberId: id, generationIdOrMemberEpoch: generation, topics },
     })
@@ -133,7 +133,15 @@ test('an epoch is committed only by a member, and where the log can have it: oth
   assert.equal(await epochAfter(2, member), 2)
   assert.equal(await epochAfter(3, member), 3)
   assert.equal(await epochAfter(4, member), -1, 'the leader is in epoch 3')
-  assert.equal(await epochAfter(2, { groupId: 'copied', generation: -1 }), -1)
+  const outside = async (name: string): Promise<unknown[]> => {
+    const stored: unknown[] = []
+    for (const epoch of [-2, 0, 1, 2, 3, 4]) {
+      stored.push(await epochAfter(epoch, { groupId: `of-${name}`, generation: -1, name }))
+    }
+    return stored
+  }
+  assert.deepEqual(await outside('t'), [-1, 0, -1, 2, 3, -1], 'epoch 1 ends below offset 7')
+  assert.deepEqual(await outside('u'), [-1, 0, -1, -1, 3, -1], 'this node has no replica')
 })
 
 test('each partition is checked by itself', async () => {
@@ -168,7 +176,7 @@ test('each partition is checked by itself', async () => {
   const all = {
     partitionIndex: 0,
     committedOffset: 7,
-    committedLeaderEpoch: -1,
+    committedLeaderEpoch: 2,
     metadata: 'abc',
     errorCode: 0,
   }

@@ -56,11 +56,9 @@ function handler<Request, Response>(
     handle: (context, request) => call(request, context, groupRequestContext(context)),
     failed,
     notes:
-      'The classic group protocol is fully supported. Unlike in Kafka, an offset that is committed from outside the group ' +
-      '(without a generation, as by admin tools and by consumers that use `assign()`) loses its leader epoch: OffsetFetch ' +
-      'returns -1 for it. A committed offset also loses its leader epoch if that epoch is higher than the current leader ' +
-      'epoch of the partition. A leader epoch that is too high, or is committed from outside the group, may come from ' +
-      'another cluster, and would make consumers reset their position. An OffsetFetch of all partitions with ' +
+      'The classic group protocol is fully supported. Unlike in Kafka, a committed leader epoch that may come from another ' +
+      'cluster and would mislead a consumer is stored as -1 ([consumer groups](consumer-groups.md#committed-offsets)), and a ' +
+      'static member that returns with other topics starts a rebalance. An OffsetFetch of all partitions with ' +
       '`requireStable` also reports, as unstable, those whose first offset is in an open transaction. An empty member id in ' +
       'OffsetFetch counts as no member.',
   }

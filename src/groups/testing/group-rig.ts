@@ -129,6 +129,8 @@ export class GroupRig {
       createOffsetsTopic: () => Promise.resolve(3),
       partitionCount: (topic) => this.topics.get(topic),
       leaderEpoch: () => 3,
+      // Each epoch has five offsets. This node has a replica of `t` only.
+      endOfEpoch: (name, _partition, epoch) => (name === 't' ? 5 * epoch : undefined),
       topicId: (topic) => (this.topics.has(topic) ? idOf(topic) : ZERO_UUID),
       topicNames: () => this.topics.keys(),
       topicsVersion: () => this.topicsVersion,
