@@ -89,8 +89,10 @@ export class SessionWithNode {
       this.#isFlushScheduled = true
       this.#cluster.env.timers.soon(() => {
         this.#isFlushScheduled = false
-        // Only `#send` can fail, and it reports the failure in the outcome of each acknowledgement.
-        this.#inTurn(() => this.#flush()).catch(() => undefined)
+        this.#inTurn(() => this.#flush()).catch((error: unknown) => {
+          // `#send` has reported a failed request in the outcome of each acknowledgement.
+          if (!isRequestFailure(error)) throw error
+        })
       })
     }
     const message = 'another delivery of the record is being acknowledged'
@@ -247,6 +249,13 @@ function topicsOf(partitions: readonly OwnedPartition[], pending: Pending) {
       acknowledgementBatches: pending.get(idOf(topicId, partitionIndex))?.batches() ?? [],
     })),
   }))
+}
+
+/** False for a programming error, such as a failed assertion, which nobody may swallow. */
+export function isRequestFailure(error: unknown): boolean {
+  return (
+    error instanceof KafkaError || error instanceof RequestError || error instanceof ClientError
+  )
 }
 
 function outcomeOfFailure(error: unknown): AcknowledgeOutcome {

@@ -11,7 +11,7 @@ import type { ConsumedRecord } from '../consumer.ts'
 import { HeartbeatMember, type OwnedPartition } from '../heartbeat-member.ts'
 import type { AcknowledgeOutcome } from './acknowledgements.ts'
 import { pickAcquired } from './acquired-records.ts'
-import { SessionWithNode, type ShareFetched } from './session-with-node.ts'
+import { isRequestFailure, SessionWithNode, type ShareFetched } from './session-with-node.ts'
 
 export interface ShareConsumerOptions {
   readonly groupId: string
@@ -209,7 +209,7 @@ export class ShareConsumer {
       for (const one of fetched) this.#take(node, session, one)
     } catch (error) {
       this.#backOff(node)
-      if (!isTransient(error) && !this.#isClosed) this.#failure ??= error
+      this.#onError(error)
     } finally {
       this.#fetching.delete(node.id)
       this.#changed.resolve()
@@ -259,8 +259,12 @@ export class ShareConsumer {
     const nowMs = this.#cluster.env.clock.monotonicMs()
     if (nowMs < this.#refreshNotBeforeMs || this.#isClosed) return
     this.#refreshNotBeforeMs = nowMs + BACKOFF_MS
-    this.#cluster.refresh(this.#options.topics).catch((error: unknown) => {
-      if (!isTransient(error) && !this.#isClosed) this.#failure ??= error
-    })
+    this.#cluster.refresh(this.#options.topics).catch((error: unknown) => this.#onError(error))
+  }
+
+  /** The next `poll` throws it, unless it is transient. A closed consumer has no next poll, so there a programming error is thrown here. */
+  #onError(error: unknown): void {
+    if (this.#isClosed && !isRequestFailure(error)) throw error
+    if (!this.#isClosed && !isTransient(error)) this.#failure ??= error
   }
 }
