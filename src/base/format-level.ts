@@ -54,6 +54,8 @@ export const Level = {
   LINK_REPORTS: 15,
   /** A linked or restored batch keeps a maximum timestamp outside [-1, 2^53) in its header. */
   WIDE_BATCH_HEADERS: 15,
+  /** A node pauses the other nodes' deliveries to a member of a share group during a record's last attempt. */
+  SHARE_PAUSES: 15,
 } as const
 
 export const KNOWN_LEVELS: LevelRange = { min: Level.FIRST, max: Level.LINK_REPORTS }

@@ -1,9 +1,15 @@
 // Connects the data path of share groups (`src/share`) with this node's partitions and the cluster's metadata.
 
+import { Level } from '../base/format-level.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { CommandResult } from '../controller/commands.ts'
 import { internalTopic, SHARE_STATE_TOPIC } from '../controller/internal-topics.ts'
-import { logIdOf, type MetadataChange, type TopicImage } from '../controller/metadata-image.ts'
+import {
+  levelOf,
+  logIdOf,
+  type MetadataChange,
+  type TopicImage,
+} from '../controller/metadata-image.ts'
 import { groupPartition } from '../groups/group-partition.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import {
@@ -57,6 +63,11 @@ function shareCluster(options: OpenShareOptions): ShareCluster {
     describe(internalTopic(controller.image, SHARE_STATE_TOPIC))
   return {
     ...{ nodeId: host.nodeId, calls, stateTopic, shardOf: groupPartition },
+    pausablePeers: () => {
+      if (levelOf(controller.image) < Level.SHARE_PAUSES) return []
+      const nodes = Array.from(controller.image.brokers.values(), ({ nodeId }) => nodeId)
+      return nodes.filter((node) => node !== host.nodeId && host.isUp(node))
+    },
     brokerConfigs: () => controller.brokerConfigs(),
     groupConfigs: (groupId) => controller.groupConfigs(groupId),
     topicById: (topicId) => describe(controller.image.topicsById.get(topicId)),

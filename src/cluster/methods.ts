@@ -47,6 +47,8 @@ export const CallMethod = {
   VERIFY_REMOTE: 22,
   /** Free disk space, and the sizes of replicas (`admin/scaling/cluster-probe.ts`). */
   DISK_USAGE: 23,
+  /** To every node: deliver nothing to this member of a share group (`share/fetch/pause-calls.ts`). From `Level.SHARE_PAUSES`. */
+  SHARE_PAUSE: 24,
 } as const
 
 /** What a build says that it answers: all methods up to here. */

@@ -122,7 +122,7 @@ export interface GroupMetadataPort {
   topicName(topicId: string): string | undefined
   /** The partition's latest leader epoch, as far as it is known here. */
   leaderEpoch(topic: string, partition: number): number | undefined
-  /** Where a leader epoch ends in this node's replica, as OffsetForLeaderEpoch reports it. Undefined without a replica that has reached it. */
+  /** Where a leader epoch ends in this node's replica, as in OffsetForLeaderEpoch. Undefined without a replica that has reached it. */
   endOfEpoch(topic: string, partition: number, epoch: number): number | undefined
   /** A controller is in reach: whatever was deleted is known here before anything else gets its name. */
   hasController(): boolean

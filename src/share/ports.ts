@@ -74,6 +74,8 @@ export interface ShareCluster {
   readonly nodeId: NodeId
   /** Undefined where there are no other nodes. */
   readonly calls: Pick<Rpc, 'call' | 'handle'> | undefined
+  /** The other nodes that are up; none below `Level.SHARE_PAUSES`. */
+  pausablePeers(): readonly NodeId[]
   brokerConfigs(): BrokerConfigs
   groupConfigs(groupId: string): GroupConfigs
   topicById(topicId: string): ShareTopic | undefined

@@ -1,14 +1,14 @@
-// The fixture never changes. `CHRONIK_WRITE_FIXTURE=share-rpc node --test` of this file wrote it.
+// The fixtures never change. `CHRONIK_WRITE_FIXTURE=NAME node --test` of this file wrote each.
 
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { decodeVersioned, encodeVersioned, type MessageFormat } from '../protocol/message.ts'
+import { pauseRequest, pauseResponse } from './fetch/pause-calls.ts'
 import { leaderCallRequest, leaderCallResponse } from './leader-calls.ts'
 import { StateCommandKind, stateCallRequest, stateCallResponse } from './state/state-commands.ts'
 
-const FIXTURE = join(import.meta.dirname, 'fixtures', 'share-rpc-v0.json')
 const partition = { topicId: 'AAECAwQFBgcICQoLDA0ODw', partition: 3 }
 const id = { groupId: 'workers', ...partition }
 const state = {
@@ -63,13 +63,28 @@ test('the RPCs of level 10 are read and written as they were', () => {
       ],
     }),
   ]
+  checkFixture('share-rpc', samples)
+})
+
+test('the RPC of level 15 is read and written as it was', () => {
+  checkFixture('share-pause', [
+    sample(pauseRequest, { groupId: 'workers', memberId: 'm', durationMs: 3000 }),
+    sample(pauseResponse, { isIdle: true }),
+  ])
+})
+
+function checkFixture(
+  name: string,
+  samples: readonly { value: unknown; hex: string; decode: (bytes: Uint8Array) => unknown }[],
+): void {
+  const file = join(import.meta.dirname, 'fixtures', `${name}-v0.json`)
   const written = samples.map(({ hex }) => hex)
-  if (process.env['CHRONIK_WRITE_FIXTURE'] === 'share-rpc') {
-    writeFileSync(FIXTURE, `${JSON.stringify(written, null, 2)}\n`, { flag: 'wx' })
+  if (process.env['CHRONIK_WRITE_FIXTURE'] === name) {
+    writeFileSync(file, `${JSON.stringify(written, null, 2)}\n`, { flag: 'wx' })
   }
-  const fixture = JSON.parse(readFileSync(FIXTURE, 'utf8')) as string[]
+  const fixture = JSON.parse(readFileSync(file, 'utf8')) as string[]
   assert.deepEqual(written, fixture)
   for (const [i, { value, decode }] of samples.entries()) {
     assert.deepEqual(decode(Buffer.from(fixture[i]!, 'hex')), value)
   }
-})
+}

@@ -60,7 +60,11 @@ export class Share {
       deadLetters,
     })
     this.requests = new ShareRequests({
-      ...{ cluster, longPoll, partitions: this.#partitions, bounds: new BoundLog(env) },
+      env,
+      cluster,
+      longPoll,
+      partitions: this.#partitions,
+      bounds: new BoundLog(env),
       onAcknowledged:
         metrics === undefined ? () => undefined : declareAcknowledgementMetric(metrics),
     })
@@ -123,6 +127,7 @@ export class Share {
 
   /** After the clients' connections are closed. */
   close(): void {
+    this.requests.close()
     this.#partitions.close()
     this.#client.close()
     this.coordinator.close()

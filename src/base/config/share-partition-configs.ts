@@ -14,6 +14,20 @@ export const sharePartitionConfigs = {
     min: 1,
     documentation: 'The maximum number of partitions in all share sessions of this node together.',
   }),
+  'chronik.share.sessions.per.principal.max': intConfig({
+    default: -1,
+    min: -1,
+    documentation:
+      'The maximum number of share sessions of one principal on this node. With -1, an authenticated principal may have three ' +
+      'quarters of group.share.max.share.sessions, and User:ANONYMOUS may have all.',
+  }),
+  'chronik.share.session.partitions.per.principal.max': intConfig({
+    default: -1,
+    min: -1,
+    documentation:
+      'The maximum number of partitions in the share sessions of one principal on this node. With -1, an authenticated principal ' +
+      'may have three quarters of chronik.share.session.partitions.max, and User:ANONYMOUS may have all.',
+  }),
   'chronik.share.partitions.max': intConfig({
     default: 200_000,
     min: 1,

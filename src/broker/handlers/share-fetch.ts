@@ -8,6 +8,7 @@ import type { shareAcknowledge } from '../../protocol/messages/share-acknowledge
 import type { shareFetch } from '../../protocol/messages/share-fetch.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { shareGroupIdProblem } from '../../protocol/share-state-port.ts'
+import { principalText } from '../../security/principal.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import type { ShareCaller } from '../../share/fetch/share-fetch-operation.ts'
 import type { SharePartitionResult, ShareRequestResult } from '../../share/fetch/share-requests.ts'
@@ -163,6 +164,7 @@ function identify(
 function callerOf(services: Services, context: RequestContext, { groupId }: Member): ShareCaller {
   const { accessRules } = services.controller.image
   return {
+    principal: principalText(context.principal),
     access: ({ topicId, partition: index }) => {
       if (topicId === ZERO_UUID) return ErrorCode.UNKNOWN_TOPIC_ID
       // A long poll may outlast the ACL of its group. Clients expect only this code for a partition; their next request is refused whole.

@@ -383,12 +383,13 @@ export class ClassicGroup implements Group {
     return this.#subscribedTopics?.has(topic) ?? true
   }
 
-  /** Whether the two members subscribe to different topics. Other parts of a subscription, such as owned partitions, change with every restart. */
+  /** Compares only the topics: other parts of a subscription, such as the owned partitions, change with every restart. */
   differInTopics(a: ClassicMember, b: ClassicMember): boolean {
     if (this.protocolType !== CONSUMER_PROTOCOL_TYPE) return false
     const topicsOf = (member: ClassicMember): Set<string> =>
       new Set(subscribedTopics(member.metadata(this.protocolName)))
-    return topicsOf(a).symmetricDifference(topicsOf(b)).size > 0
+    const [topics, others] = [topicsOf(a), topicsOf(b)]
+    return topics.size !== others.size || [...topics].some((topic) => !others.has(topic))
   }
 
   #computeSubscribedTopics(): ReadonlySet<string> | undefined {

@@ -1,5 +1,6 @@
 // ShareGroupHeartbeat: a member joins, stays or leaves, and moves to its target. A heartbeat that changes nothing writes nothing.
 
+import { assert } from '../../base/assert.ts'
 import type { GroupConfigs } from '../../base/config/group-configs.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
@@ -190,7 +191,9 @@ function moveToTarget(
   memberId: string,
   before: ShareMemberAssignment,
 ): ShareMemberAssignment {
-  const subscribed = new Set(group.members.get(memberId)?.subscribedTopicNames)
+  const member = group.members.get(memberId)
+  assert(member !== undefined, 'an assignment is stored for an unknown member')
+  const subscribed = new Set(member.subscribedTopicNames)
   const assignedPartitions = group.target(memberId).filter(({ topicId }) => {
     const name = group.host.metadata.topicName(topicId)
     return name === undefined || subscribed.has(name)

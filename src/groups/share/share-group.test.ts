@@ -50,6 +50,15 @@ test('a dropped topic is taken from the member at once, before the next assignme
   assert.deepEqual(await g.converge('a'), ['u-0'])
 })
 
+test('a member keeps its rack until it joins again without one', async () => {
+  const g = new ShareGroupRig()
+  await g.heartbeat('a', { rackId: 'r' })
+  await g.heartbeat('a')
+  assert.equal((await g.describe()).members[0]?.rackId, 'r')
+  await g.heartbeat('a', { epoch: 0 })
+  assert.equal((await g.describe()).members[0]?.rackId, null)
+})
+
 test('wrong epochs, too many members and other types of group are refused', async () => {
   const g = new ShareGroupRig({ configs: { 'group.share.max.size': '1' } })
   assert.equal((await g.heartbeat('a', { epoch: 1 })).errorCode, ErrorCode.GROUP_ID_NOT_FOUND)

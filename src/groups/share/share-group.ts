@@ -1,15 +1,22 @@
 // A share group (KIP-932) on its coordinator: members, their assignments, and the partitions for which the share coordinator holds the
 // group's state. Members need not give up a partition before another gets it, because the partition's leader locks each record.
 
+import { assert } from '../../base/assert.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Group } from '../group.ts'
 import { type GroupBatch, GroupError } from '../group-batch.ts'
 import type { GroupHost } from '../group-host.ts'
+import { lookupOf } from '../heartbeat/assignment.ts'
 import { type GroupKind, HeartbeatGroup } from '../heartbeat/heartbeat-group.ts'
 import { SHARE_RECORD_TYPES, type ShareMember, type ShareMemberAssignment } from './records.ts'
 import { assignShares } from './simple-assignor.ts'
 import { firstStateError, StateKeeper } from './state-keeper.ts'
-import { NO_STATE_PARTITIONS, type StatePartitions, topicsWithState } from './state-partitions.ts'
+import {
+  assertDisjoint,
+  NO_STATE_PARTITIONS,
+  type StatePartitions,
+  topicsWithState,
+} from './state-partitions.ts'
 import { deleteState } from './state-steps.ts'
 
 export class ShareGroup extends HeartbeatGroup<ShareMember, ShareMemberAssignment> {
@@ -40,6 +47,8 @@ export class ShareGroup extends HeartbeatGroup<ShareMember, ShareMemberAssignmen
 
   /** Also raises the group epoch, because the assignment depends on the initialized partitions. */
   setStatePartitions(batch: GroupBatch, state: StatePartitions, epoch = this.epoch + 1): void {
+    assert(epoch > this.epoch, 'two changes of share state have one state epoch')
+    assertDisjoint(state)
     this.bumpEpoch(batch, epoch)
     batch.put(this.table, SHARE_RECORD_TYPES.statePartitions, '', state)
     if (this.isEmpty) this.setTarget(batch, new Map())
@@ -56,7 +65,16 @@ export class ShareGroup extends HeartbeatGroup<ShareMember, ShareMemberAssignmen
       subscribedTopicNames,
       previous: this.target(memberId),
     }))
-    this.setTarget(batch, assignShares(members, topics))
+    const targets = assignShares(members, topics)
+    const isInitialized = lookupOf(topics)
+    for (const [memberId, target] of targets) {
+      assert(this.members.has(memberId), 'partitions are assigned to an unknown member')
+      const hasState = target.every(({ topicId, partitions }) =>
+        partitions.every((partition) => isInitialized(topicId, partition)),
+      )
+      assert(hasState, 'a partition is assigned before its state is initialized')
+    }
+    this.setTarget(batch, targets)
   }
 
   override start(): void {

@@ -5,8 +5,10 @@
 //
 // Members are assigned only initialized partitions. A topic is deleted as a whole, so a deleting topic is in no other list.
 
+import { assert } from '../../base/assert.ts'
 import type { ValueOf } from '../../protocol/message.ts'
 import type { shareGroupStatePartitionMetadataValue } from '../../protocol/persisted/share-group.ts'
+import { lookupOf } from '../heartbeat/assignment.ts'
 
 export type StatePartitions = ValueOf<typeof shareGroupStatePartitionMetadataValue>
 export type NamedPartitions = StatePartitions['initializedTopics'][number]
@@ -16,6 +18,20 @@ export const NO_STATE_PARTITIONS: StatePartitions = {
   initializingTopics: [],
   initializedTopics: [],
   deletingTopics: [],
+}
+
+/** Each partition is in one stage at most. */
+export function assertDisjoint(state: StatePartitions): void {
+  const isInitialized = lookupOf(state.initializedTopics)
+  const isTwice = state.initializingTopics.some(({ topicId, partitions }) =>
+    partitions.some((partition) => isInitialized(topicId, partition)),
+  )
+  assert(!isTwice, 'a share partition is both initializing and initialized')
+  const deleting = new Set(state.deletingTopics.map(({ topicId }) => topicId))
+  const isInUse = [...state.initializingTopics, ...state.initializedTopics].some(({ topicId }) =>
+    deleting.has(topicId),
+  )
+  assert(!isInUse, 'a topic whose share state is being deleted is in use')
 }
 
 /** Partitions that are initialized stay so: a reset replaces their state in one step. */

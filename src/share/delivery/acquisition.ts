@@ -15,17 +15,30 @@ export interface AcquisitionRequest {
   readonly batchSize: number
 }
 
+/** The most deliveries that its records may have behind them: too few to be suspect, enough for that, or all but the last. */
+export type AcquisitionScope = 'ordinary' | 'suspects' | 'last-attempt'
+
+/** As in Kafka, a record's second attempt is never set apart, even if it is the last. */
+const SUSPECT_FROM_MIN = 2
+
+/** Whether a record that was delivered `deliveryCount` times goes out alone, because it is archived if it fails again. */
+export function isLastAttempt(deliveryCount: number, deliveryLimit: number): boolean {
+  return deliveryCount >= Math.max(SUSPECT_FROM_MIN, deliveryLimit - 1)
+}
+
 export class Acquisition {
   readonly memberId: string
   readonly spans: AcquiredOffsets[] = []
   readonly #batchSize: number
+  readonly #scope: AcquisitionScope
   #count = 0
   #maxRecords: number
   #isExact: boolean
   /** Set once it takes records that have failed repeatedly: then it takes only such records. */
   #isolatedCount: number | undefined
 
-  constructor(request: AcquisitionRequest) {
+  constructor(request: AcquisitionRequest, scope: AcquisitionScope = 'last-attempt') {
+    this.#scope = scope
     this.memberId = request.memberId
     this.#maxRecords = request.maxRecords
     this.#isExact = request.isRecordLimit
@@ -41,6 +54,11 @@ export class Acquisition {
     return this.#count >= this.#maxRecords
   }
 
+  /** It has records that have failed repeatedly, so its response must carry no others. */
+  get isIsolated(): boolean {
+    return this.#count > 0 && this.#isolatedCount !== undefined
+  }
+
   /** Whether limits apply within a record batch too. */
   get isExact(): boolean {
     return this.#isExact
@@ -52,12 +70,12 @@ export class Acquisition {
    * its consumer does not take its neighbours with it.
    */
   allowance(size: number, deliveryCount: number, deliveryLimit: number): number {
-    const suspectFrom = Math.max(2, Math.ceil(deliveryLimit / 2))
-    if (deliveryCount >= suspectFrom && this.#count === 0) {
-      const isLastAttempt = deliveryCount >= deliveryLimit - 1
+    const suspectFrom = Math.max(SUSPECT_FROM_MIN, Math.ceil(deliveryLimit / 2))
+    const isLast = isLastAttempt(deliveryCount, deliveryLimit)
+    const isInScope = isLast ? this.#scope === 'last-attempt' : this.#scope !== 'ordinary'
+    if (deliveryCount >= suspectFrom && this.#count === 0 && isInScope) {
       const portion = Math.min(size, this.#maxRecords) >> (deliveryCount - suspectFrom + 1)
-      if (this.#isolatedCount === undefined)
-        this.#maxRecords = isLastAttempt ? 1 : Math.max(1, portion)
+      if (this.#isolatedCount === undefined) this.#maxRecords = isLast ? 1 : Math.max(1, portion)
       this.#isolatedCount = deliveryCount
       this.#isExact = true
     }

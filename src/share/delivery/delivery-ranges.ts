@@ -77,12 +77,16 @@ export class DeliveryRanges {
       at = lastOffset + 1
     }
     if (isDeliveryDone(ranges[0]!.delivery.state)) ranges.shift()
+    assert(!isDeliveryDone(ranges[0]!.delivery.state), 'the start offset is at a finished record')
+    assert(this.#unfinishedCount >= 0, 'the count of unfinished records is negative')
+    assert(ranges.length > 1 || this.#unfinishedCount === 0, 'unfinished records have no range')
   }
 
   #replace(i: number, part: DeliveryRange): void {
     assert(part.lastOffset < OPEN_END, 'the open end is never delivered')
     const ranges = this.#ranges
     const old = ranges[i]!
+    assertTransition(old.delivery, part.delivery)
     this.#unfinishedCount += spanSize(part) * (weightOf(part.delivery) - weightOf(old.delivery))
     const pieces: DeliveryRange[] = i > 0 ? [ranges[i - 1]!] : []
     if (old.firstOffset < part.firstOffset)
@@ -104,6 +108,32 @@ export class DeliveryRanges {
       else high = middle
     }
     return low
+  }
+}
+
+/** The transitions that `delivery-window.ts` draws. An undelivered offset may take any state when stored state is loaded. */
+function assertTransition(from: RecordDelivery, to: RecordDelivery): void {
+  const { AVAILABLE, ACQUIRED, ARCHIVING, ARCHIVED } = DeliveryState
+  assert(!isDeliveryDone(from.state), 'a finished record changes its state')
+  assert(
+    (to.state === ACQUIRED) === (to.memberId !== ''),
+    'exactly the acquired records have a holder',
+  )
+  if (to.state === ACQUIRED) assert(to.dueMs > 0, 'a lock never expires')
+  if (from.state === ACQUIRED) {
+    assert(to.state !== ACQUIRED || to.memberId === from.memberId, 'a lock changes its holder')
+    assert(
+      isDeliveryDone(to.state) || to.count === from.count,
+      'a held record changes its delivery count',
+    )
+  } else if (from.state === ARCHIVING) {
+    assert(to.state === ARCHIVED, 'a record that is owed a dead letter is not archived next')
+  } else if (to.state === ACQUIRED) {
+    assert(from.dueMs === 0, 'a record is acquired during its back-off')
+    assert(to.count === from.count + 1, 'a delivery is not counted once')
+  } else if (from.count > 0) {
+    const staysAvailable = to.state === AVAILABLE && to.count === from.count
+    assert(staysAvailable || to.state === ARCHIVED, 'a released record changes without a delivery')
   }
 }
 

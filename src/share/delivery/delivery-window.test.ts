@@ -10,6 +10,7 @@ import {
 } from '../state/share-state.ts'
 import { parseAcknowledgements } from './acknowledgements.ts'
 import { Acquisition } from './acquisition.ts'
+import { DeliveryRanges, UNDELIVERED } from './delivery-ranges.ts'
 import { type DeliveryRules, DeliveryWindow } from './delivery-window.ts'
 
 const { ACCEPT, RELEASE, REJECT, RENEW } = AcknowledgeType
@@ -115,6 +116,28 @@ test('a record that crashes its consumer is archived alone', () => {
     else for (const span of spans) acknowledge(window, [span.firstOffset, span.lastOffset, ACCEPT])
   }
   assert.partialDeepStrictEqual(window.takeUpdate(), { startOffset: 40, totals: { archived: 1 } })
+})
+
+test('a transition that the state machine lacks fails an assertion', () => {
+  const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING } = DeliveryState
+  const held = { ...UNDELIVERED, state: ACQUIRED, count: 1, memberId: 'm', dueMs: 9 }
+  const released = { ...UNDELIVERED, count: 1 }
+  const forbidden = [
+    [{ ...released, state: ACKNOWLEDGED }, released, /finished record/],
+    [held, { ...held, memberId: 'other' }, /changes its holder/],
+    [held, { ...held, state: AVAILABLE }, /have a holder/],
+    [held, { ...released, count: 0 }, /delivery count/],
+    [released, held, /not counted once/],
+    [{ ...released, dueMs: 5 }, { ...held, count: 2 }, /back-off/],
+    [released, { ...released, state: ACKNOWLEDGED }, /without a delivery/],
+    [{ ...released, state: ARCHIVING }, released, /dead letter/],
+  ] as const
+  for (const [from, to, message] of forbidden) {
+    const ranges = new DeliveryRanges(0)
+    const span = { firstOffset: 1, lastOffset: 1 }
+    ranges.update(span, () => from)
+    assert.throws(() => ranges.update(span, () => to), message)
+  }
 })
 
 test('the back-off doubles up to its maximum, and survives the leader', () => {

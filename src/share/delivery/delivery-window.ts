@@ -6,6 +6,7 @@
 //                        → ARCHIVING → ARCHIVED         the same with a dead-letter topic, once the dead letter is committed
 //   AVAILABLE → ARCHIVED                                the offset holds no record to deliver
 
+import { assert } from '../../base/assert.ts'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
 import {
   type DeliveryProgress,
@@ -17,7 +18,7 @@ import {
   type StateBatch,
 } from '../state/share-state.ts'
 import type { Acknowledgement } from './acknowledgements.ts'
-import type { Acquisition } from './acquisition.ts'
+import { type Acquisition, isLastAttempt } from './acquisition.ts'
 import {
   type RecordDelivery,
   type DeliveryRange,
@@ -63,6 +64,7 @@ export class DeliveryWindow {
 
   constructor(stored: DeliveryProgress, rules: DeliveryRules, now: DeliveryTime) {
     this.rules = rules
+    assert(stored.startOffset >= 0, 'a share partition is loaded before its start offset is chosen')
     this.#ranges = new DeliveryRanges(stored.startOffset)
     this.#totals = { ...stored.totals }
     for (const batch of stored.stateBatches) {
@@ -109,6 +111,13 @@ export class DeliveryWindow {
       (of) => isReady(of) && (hasRoom || of.count > 0),
     )
     return range === undefined ? Infinity : Math.max(from, range.firstOffset)
+  }
+
+  /** Whether the next delivery of the offset would be its last attempt. */
+  isLastAttemptAt(offset: number): boolean {
+    const isLast = ({ count }: RecordDelivery): boolean =>
+      isLastAttempt(count, this.rules.deliveryLimit)
+    return this.#ranges.find(offset, offset, isLast) !== undefined
   }
 
   /** The offsets hold nothing to deliver: markers, aborted or compacted records, or what the log start offset has passed. */
@@ -160,6 +169,10 @@ export class DeliveryWindow {
           isRejected: false,
         }))
         acquisition.add(taken, !isBegun)
+        assert(
+          acquisition.count === 1 || !isLastAttempt(count, deliveryLimit),
+          'a last attempt is not alone',
+        )
         if (count > 0) this.#totals.redelivered += size
         isBegun = true
         at = taken.lastOffset + 1
@@ -292,6 +305,7 @@ export class DeliveryWindow {
     retryAtMs = 0,
   ): RecordDelivery {
     const { state: deliveryState, count: deliveryCount } = delivery
+    assert(deliveryState !== ACQUIRED, 'a lock is about to be stored')
     const length = this.#changes.push({
       firstOffset,
       lastOffset,

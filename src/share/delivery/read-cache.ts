@@ -1,5 +1,6 @@
 // Bounds the memory of the reads that this node's share partitions keep, and of those in progress.
 
+import { assert } from '../../base/assert.ts'
 import type { CachedRead } from './cached-read.ts'
 
 const READ_BYTES_MIN = 64 * 1024
@@ -51,6 +52,7 @@ export class ShareReadCache {
     if (onRemoved === undefined) return
     this.#reads.delete(read)
     this.#bytes -= read.bytes
+    assert(this.#reads.size > 0 || this.#bytes === 0, 'an empty read cache counts bytes')
     onRemoved()
     read.release()
   }

@@ -1,6 +1,7 @@
 // One share partition on the leader of its partition, for one leader epoch. It connects the state machine (`delivery-window.ts`) with
 // the log, the share coordinator, the dead-letter topic and time, and wakes waiting fetches in the order of their arrival.
 
+import { assert } from '../../base/assert.ts'
 import type { GroupConfigs } from '../../base/config/group-configs.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -125,11 +126,13 @@ export class SharePartition {
 
   /** A session begins to use it. It stays in memory until every session has called `detach`. */
   attach(): void {
+    assert(!this.#closed, 'a session attaches to a closed share partition')
     this.#sessions++
   }
 
   /** Releases the member's records. Resolves when that is durable, or has failed. */
   async detach(memberId: string): Promise<void> {
+    assert(this.#sessions > 0, 'more sessions leave a share partition than have attached')
     this.#sessions--
     const loaded = this.isOpen ? this.#loaded : undefined
     loaded?.window.release(memberId, this.#now())
@@ -169,6 +172,14 @@ export class SharePartition {
   /** Whether the log has offsets that may be acquired. */
   hasAvailable(): boolean {
     return this.#firstAvailable() !== undefined
+  }
+
+  /** Whether `acquire` would begin with a last attempt. False until its batch is in memory, so a failing read pauses no member. */
+  isLastAttemptNext(): boolean {
+    const offset = this.#firstAvailable()
+    if (offset === undefined) return false
+    const { window, reader } = this.#loaded!
+    return window.isLastAttemptAt(offset) && reader.batchAt(offset) !== undefined
   }
 
   availableBytes(): number {
@@ -218,6 +229,7 @@ export class SharePartition {
     memberId: string,
     acknowledgements: readonly Acknowledgement[],
   ): Promise<ShareOutcome> {
+    assert(this.isOpen, 'a closed or deposed share partition takes an acknowledgement')
     const loaded = this.#loaded
     if (loaded === undefined) return NO_LOCKS_HELD
     const errorMessage = loaded.window.acknowledge(memberId, acknowledgements, this.#now())
@@ -306,6 +318,7 @@ export class SharePartition {
   }
 
   #activate(state: ReportedState): void {
+    assert(this.#loaded === undefined, 'a share partition is loaded twice')
     const { env, client, deadLetters: topics } = this.#context
     const { id, leaderEpoch, source } = this
     const epochs = { leaderEpoch, stateEpoch: state.stateEpoch }

@@ -5,22 +5,29 @@
 // Records are acquired last, just before the response leaves. So no lock is held while this request waits for a disk or another node,
 // and an acquisition never has to be undone. A deposed leader must not deliver what its successor has seen accepted, so each partition's
 // leadership is confirmed once after the request arrived: by the write of its acknowledgements, or else by a read barrier (law R9).
+//
+// Records that have failed repeatedly get a response of their own, and a last attempt needs a permit from `last-attempts.ts`.
 
+import { assert } from '../../base/assert.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ShareTopicPartition } from '../../protocol/share-state-port.ts'
 import {
   type AcquiredOffsets,
   Acquisition,
   type AcquisitionRequest,
+  type AcquisitionScope,
 } from '../delivery/acquisition.ts'
 import { DeliveredBatches } from '../delivery/cached-read.ts'
 import type { SharePartition, ShareWaiter } from '../delivery/share-partition.ts'
 import type { SharePartitions } from '../delivery/share-partitions.ts'
 import { SHARE_SUCCESS, type ShareOutcome, type ShareSource } from '../ports.ts'
+import type { LastAttempt, LastAttempts } from './last-attempts.ts'
 import type { ShareAttachment, ShareSession } from './share-sessions.ts'
 
 /** The connection that a request came on. */
 export interface ShareCaller {
+  /** As `principalText` writes it. */
+  readonly principal: string
   /** The partition, if this node has it and the caller may read it for the group; otherwise why not. */
   access(partition: ShareTopicPartition): ShareSource | ErrorCode
   /** Charges the bytes to the caller's quota; false if it is used up. */
@@ -40,6 +47,7 @@ export interface AcquisitionLimits extends Omit<AcquisitionRequest, 'memberId'> 
 export interface ShareFetchOperationOptions {
   readonly longPoll: LongPoll
   readonly partitions: SharePartitions
+  readonly lastAttempts: Pick<LastAttempts, 'permit' | 'onDelivered'>
   readonly session: ShareSession
   readonly caller: ShareCaller
   readonly limits: AcquisitionLimits
@@ -84,7 +92,8 @@ export class ShareFetchOperation implements ShareWaiter {
 
   run(): Promise<FetchedShare[]> {
     const { session, limits, longPoll, acknowledged } = this.#options
-    session.interrupt = () => this.#finish()
+    assert(session.fetch === undefined, 'a share session has two fetches in progress')
+    session.fetch = this
     if (!this.#isDue) {
       this.#cancelDeadline = longPoll(limits.maxWaitMs, () => {
         this.#isDue = true
@@ -114,8 +123,22 @@ export class ShareFetchOperation implements ShareWaiter {
     const ready = this.#targets.filter(isDeliverable)
     const isDue = (): boolean =>
       this.#isDue || this.#targets.some(({ errorCode }) => errorCode !== ErrorCode.NONE)
-    if (isDue() || this.#hasMinBytes(ready)) this.#acquire(ready)
+    const { session, lastAttempts } = this.#options
+    const permit = lastAttempts.permit(session, firstLastAttempt(ready))
+    if (permit === 'asking') return
+    if (permit === 'free') {
+      if (isDue() || this.#hasMinBytes(ready)) this.#acquire(ready, 'suspects')
+    } else if (permit !== 'paused') {
+      const reserved = ready.filter(({ attachment }) => attachment!.partition === permit.partition)
+      this.#acquire(reserved, 'last-attempt')
+      if (this.#fetched.length > 0) lastAttempts.onDelivered(session)
+    }
     if (this.#fetched.length > 0 || isDue()) this.#finish()
+  }
+
+  /** Responds without records. */
+  interrupt(): void {
+    this.#finish()
   }
 
   #attach(target: Target): void {
@@ -129,8 +152,11 @@ export class ShareFetchOperation implements ShareWaiter {
       return
     }
     const attached = session.attachment(target.key)
+    // Opening may close a deposed share partition, whose waiters may do the same and so wake this fetch. The caller goes on by itself.
+    this.#outstanding++
     const partition =
       attached?.partition ?? partitions.open({ ...target.of, groupId: session.groupId }, source)
+    this.#outstanding--
     if (partition === undefined) {
       target.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER
       return
@@ -180,7 +206,8 @@ export class ShareFetchOperation implements ShareWaiter {
     return bytes >= Math.min(minBytes, maxBytes)
   }
 
-  #acquire(ready: readonly Target[]): void {
+  /** `scope` applies to the first partition that has records. */
+  #acquire(ready: readonly Target[], scope: AcquisitionScope): void {
     const { session, caller, limits } = this.#options
     let { maxRecords } = limits
     let bytes = 0
@@ -202,7 +229,14 @@ export class ShareFetchOperation implements ShareWaiter {
         target.errorCode = source
         continue
       }
-      const acquisition = new Acquisition({ ...limits, maxRecords, memberId: session.memberId })
+      assert(
+        target.isConfirmed,
+        'a share fetch acquires before the leadership is confirmed (law R9)',
+      )
+      const acquisition = new Acquisition(
+        { ...limits, maxRecords, memberId: session.memberId },
+        this.#fetched.length === 0 ? scope : 'ordinary',
+      )
       const batches = new DeliveredBatches()
       target.attachment!.partition.acquire(acquisition, batches, admit)
       if (acquisition.count === 0) continue
@@ -217,6 +251,7 @@ export class ShareFetchOperation implements ShareWaiter {
       session.partitions.delete(target.key)
       session.partitions.set(target.key, target.of)
       this.#leave(target)
+      if (acquisition.isIsolated) break
     }
   }
 
@@ -228,8 +263,9 @@ export class ShareFetchOperation implements ShareWaiter {
   }
 
   #finish(): void {
+    assert(!this.#isFinished, 'a share fetch is answered twice')
     this.#isFinished = true
-    this.#options.session.interrupt = undefined
+    this.#options.session.fetch = undefined
     this.#cancelDeadline?.()
     for (const target of this.#targets) {
       const { errorCode } = target
@@ -246,4 +282,9 @@ function isDeliverable({ attachment, isConfirmed, errorCode }: Target): boolean 
   if (attachment?.verification !== 'done' || !isConfirmed || errorCode !== ErrorCode.NONE)
     return false
   return attachment.partition.hasAvailable()
+}
+
+function firstLastAttempt(ready: readonly Target[]): LastAttempt | undefined {
+  const target = ready.find(({ attachment }) => attachment!.partition.isLastAttemptNext())
+  return target && { key: target.key, partition: target.attachment!.partition }
 }

@@ -1,7 +1,8 @@
-// What a client can cost a node by fetching partitions that do not exist, or for which its group has no state.
+// What a client can cost a node by opening sessions, and by fetching partitions that do not exist, or for which its group has no state.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { resolveBrokerConfigs } from '../../base/config/resolve.ts'
 import type { BoundLog } from '../../env/bound-log.ts'
 import type { Timer } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -16,10 +17,7 @@ const range = (topicId: string, from: number, length: number): ShareTopicPartiti
 test('a session may add only a few partitions that do not exist', () => {
   const topics = new Map([['jobs', { partitionCount: 300 }]])
   const cluster = {
-    brokerConfigs: () => ({
-      'group.share.max.share.sessions': 9,
-      'chronik.share.session.partitions.max': 1000,
-    }),
+    brokerConfigs: () => resolveBrokerConfigs({ staticBroker: new Map() }),
     topicById: (topicId: string) => topics.get(topicId),
   } as unknown as ShareCluster
   const sessions = new ShareSessions(cluster, {} as BoundLog)
@@ -31,6 +29,7 @@ test('a session may add only a few partitions that do not exist', () => {
     sessions.begin({
       groupId: 'g',
       memberId: 'm',
+      principal: 'User:ANONYMOUS',
       epoch,
       added,
       forgotten,
@@ -42,6 +41,63 @@ test('a session may add only a few partitions that do not exist', () => {
   assert.equal(accepts(1, range('none', 0, 1), range('jobs', 399, 1)), true)
   topics.delete('jobs')
   assert.equal(accepts(2, range('jobs', 0, 300)), true)
+})
+
+/** `open` returns the setting that refuses the session, if one does. */
+function limitedSessions(texts: Readonly<Record<string, string>>) {
+  const configs = resolveBrokerConfigs({ staticBroker: new Map(Object.entries(texts)) })
+  const cluster = {
+    brokerConfigs: () => configs,
+    topicById: () => ({ partitionCount: 100 }),
+  } as unknown as ShareCluster
+  const sessions = new ShareSessions(cluster, { refused: () => undefined } as unknown as BoundLog)
+  const open = (user: string, memberId: string, partitions = 1, epoch = 0): string | undefined => {
+    const result = sessions.begin({
+      groupId: 'g',
+      memberId,
+      principal: `User:${user}`,
+      epoch,
+      added: range('jobs', 0, partitions),
+      forgotten: [],
+      onConnectionClosed: () => () => undefined,
+    })
+    if (result instanceof ShareSession) return undefined
+    assert.equal(result.errorCode, ErrorCode.SHARE_SESSION_LIMIT_REACHED)
+    return /\((.*)\)/.exec(result.errorMessage ?? '')?.[1]
+  }
+  return { sessions, open }
+}
+
+test('one principal leaves sessions for the others', async () => {
+  const OWN = 'chronik.share.sessions.per.principal.max'
+  const { sessions, open } = limitedSessions({ 'group.share.max.share.sessions': '4' })
+  const openFour = (user: string, opener = open) =>
+    ['a', 'b', 'c', 'd'].map((id) => opener(user, id))
+  assert.deepEqual(openFour('greedy'), [undefined, undefined, undefined, OWN])
+  assert.equal(open('greedy', 'a'), undefined, 'a session that is opened again counts once')
+  assert.deepEqual(
+    [open('other', 'x'), open('other', 'y')],
+    [undefined, 'group.share.max.share.sessions'],
+  )
+  assert.equal(open('greedy', 'x'), OWN, "taking over another's session counts")
+  await sessions.close(sessions.get({ groupId: 'g', memberId: 'a' })!)
+  assert.equal(open('greedy', 'd'), undefined)
+
+  const unauthenticated = limitedSessions({ 'group.share.max.share.sessions': '4' })
+  assert.deepEqual(openFour('ANONYMOUS', unauthenticated.open), Array(4).fill(undefined))
+  const explicit = limitedSessions({ [OWN]: '1' })
+  assert.deepEqual(openFour('ANONYMOUS', explicit.open), [undefined, OWN, OWN, OWN])
+})
+
+test("one principal leaves partitions for the others' sessions", () => {
+  const OWN = 'chronik.share.session.partitions.per.principal.max'
+  const { open } = limitedSessions({ 'chronik.share.session.partitions.max': '8' })
+  assert.deepEqual([open('greedy', 'a', 7), open('greedy', 'a', 5)], [OWN, undefined])
+  assert.deepEqual([open('greedy', 'a', 7, 1), open('greedy', 'a', 6, 1)], [OWN, undefined])
+  assert.deepEqual(
+    [open('other', 'x', 3), open('other', 'x', 2)],
+    ['chronik.share.session.partitions.max', undefined],
+  )
 })
 
 test('a share partition without state asks the coordinator less and less often', async () => {

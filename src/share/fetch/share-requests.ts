@@ -1,6 +1,7 @@
 // ShareFetch and ShareAcknowledge on the leader of their partitions: the session, the acknowledgements, then the fetch.
 
 import type { BoundLog } from '../../env/bound-log.ts'
+import type { Env } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf } from '../../protocol/message.ts'
 import {
@@ -17,6 +18,7 @@ import {
 import { NO_LOCKS_HELD } from '../delivery/share-partition.ts'
 import type { SharePartitions } from '../delivery/share-partitions.ts'
 import { SHARE_SUCCESS, type ShareCluster, type ShareOutcome } from '../ports.ts'
+import { LastAttempts } from './last-attempts.ts'
 import {
   type FetchedShare,
   type LongPoll,
@@ -40,7 +42,8 @@ export interface ShareRequestResult extends ShareOutcome {
 }
 
 export interface ShareRequestsOptions {
-  readonly cluster: Pick<ShareCluster, 'brokerConfigs' | 'topicById'>
+  readonly env: Pick<Env, 'clock' | 'timers'>
+  readonly cluster: ShareCluster
   readonly partitions: SharePartitions
   readonly bounds: BoundLog
   readonly longPoll: LongPoll
@@ -56,10 +59,16 @@ interface Named {
 export class ShareRequests {
   readonly sessions: ShareSessions
   readonly #options: ShareRequestsOptions
+  readonly #lastAttempts: LastAttempts
 
   constructor(options: ShareRequestsOptions) {
     this.#options = options
     this.sessions = new ShareSessions(options.cluster, options.bounds)
+    this.#lastAttempts = new LastAttempts({ ...options, sessions: this.sessions })
+  }
+
+  close(): void {
+    this.#lastAttempts.close()
   }
 
   /** The session and the acknowledgements take effect before it returns, so requests of one connection keep their order. */
@@ -88,6 +97,7 @@ export class ShareRequests {
       const operation = new ShareFetchOperation({
         longPoll,
         partitions,
+        lastAttempts: this.#lastAttempts,
         session,
         caller,
         limits,
@@ -113,10 +123,17 @@ export class ShareRequests {
 
   #begin(
     { groupId, memberId, shareSessionEpoch: epoch }: AcknowledgeRequest,
-    { onConnectionClosed }: ShareCaller,
+    { principal, onConnectionClosed }: ShareCaller,
     changes: Record<'added' | 'forgotten', readonly ShareTopicPartition[]>,
   ): ShareSession | ShareOutcome {
-    return this.sessions.begin({ groupId, memberId, epoch, onConnectionClosed, ...changes })
+    return this.sessions.begin({
+      groupId,
+      memberId,
+      epoch,
+      principal,
+      onConnectionClosed,
+      ...changes,
+    })
   }
 
   /** As in Kafka, a full node responds only after `maxWaitMs`, because clients try again at once. */
@@ -155,6 +172,7 @@ export class ShareRequests {
         ),
       )
     }
+    this.#lastAttempts.review(session)
     return outcomes
   }
 

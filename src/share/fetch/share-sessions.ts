@@ -1,12 +1,14 @@
 // Share sessions (KIP-932): the partitions that a member fetches from this node, and the share partitions in which it may hold locks.
 // A session ends when its client closes it or its connection is lost, and its records are released then.
 
+import { assert } from '../../base/assert.ts'
 import type { BoundLog } from '../../env/bound-log.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ShareSessionEpoch } from '../../protocol/messages/share-acknowledge.ts'
 import type { ShareTopicPartition } from '../../protocol/share-state-port.ts'
 import type { SharePartition } from '../delivery/share-partition.ts'
 import type { ShareCluster, ShareOutcome } from '../ports.ts'
+import { SessionLimits } from './session-limits.ts'
 
 const EPOCH_MAX = 2 ** 31 - 1
 /**
@@ -36,13 +38,21 @@ export class ShareSession {
   readonly #forgotten = new Set<string>()
   /** Of the next request. */
   epoch = 1
-  /** Ends the fetch in progress, which then acquires nothing. */
-  interrupt: (() => void) | undefined
+  /** Who opened it last. It counts against this principal's limits. */
+  principal = ''
+  /** The fetch in progress. `interrupt` ends it, and it acquires nothing. */
+  fetch: { wake(): void; interrupt(): void } | undefined
   forgetConnection: (() => void) | undefined
 
   constructor(groupId: string, memberId: string) {
     this.groupId = groupId
     this.memberId = memberId
+  }
+
+  get hasLocks(): boolean {
+    return [...this.#attachments.values()].some(({ partition }) =>
+      partition.hasLocksOf(this.memberId),
+    )
   }
 
   /** Undefined also where the share partition has closed since. */
@@ -58,6 +68,7 @@ export class ShareSession {
       partition,
       verification: partition.isLoaded ? 'needed' : 'done',
     }
+    assert(!this.#attachments.has(key), 'a session attaches to a share partition twice')
     partition.attach()
     this.#attachments.set(key, attachment)
     return attachment
@@ -98,6 +109,7 @@ export class ShareSession {
 export interface SessionRequest {
   readonly groupId: string
   readonly memberId: string
+  readonly principal: string
   readonly epoch: number
   readonly added: readonly ShareTopicPartition[]
   readonly forgotten: readonly ShareTopicPartition[]
@@ -106,17 +118,20 @@ export interface SessionRequest {
 
 export class ShareSessions {
   readonly #cluster: Pick<ShareCluster, 'brokerConfigs' | 'topicById'>
-  readonly #bounds: BoundLog
+  readonly #limits: SessionLimits
   readonly #all = new Map<string, ShareSession>()
-  #partitionCount = 0
 
   constructor(cluster: Pick<ShareCluster, 'brokerConfigs' | 'topicById'>, bounds: BoundLog) {
     this.#cluster = cluster
-    this.#bounds = bounds
+    this.#limits = new SessionLimits(cluster, bounds)
   }
 
   get size(): number {
     return this.#all.size
+  }
+
+  get(member: ShareMemberId): ShareSession | undefined {
+    return this.#all.get(sessionKey(member))
   }
 
   /** Checks the request's epoch, and opens or updates the session. A refused request changes nothing. */
@@ -128,10 +143,11 @@ export class ShareSessions {
       : this.#refusalToContinue(known, request)
     if (refusal !== undefined) return refusal
     const session = known ?? new ShareSession(request.groupId, request.memberId)
-    session.interrupt?.()
+    session.fetch?.interrupt()
     if (request.epoch === ShareSessionEpoch.CLOSE) return session
-    this.#partitionCount -= session.partitions.size
+    if (known !== undefined) this.#limits.count(known, -1)
     if (isOpening) {
+      session.principal = request.principal
       session.restart()
       session.forgetConnection?.()
       session.forgetConnection = request.onConnectionClosed(() => {
@@ -144,30 +160,25 @@ export class ShareSessions {
     }
     for (const added of request.added) session.partitions.set(topicPartitionKey(added), added)
     session.forget(request.forgotten)
-    this.#partitionCount += session.partitions.size
+    this.#limits.count(session, 1)
     return session
   }
 
   /** Releases its records. Resolves when that is durable, or has failed. */
   close(session: ShareSession): Promise<void> {
+    assert(this.get(session) === session, 'a share session is closed twice')
     this.#all.delete(sessionKey(session))
-    this.#partitionCount -= session.partitions.size
-    session.interrupt?.()
+    this.#limits.count(session, -1)
+    session.fetch?.interrupt()
     session.forgetConnection?.()
     return session.detachAll()
   }
 
   #refusalToOpen(
     known: ShareSession | undefined,
-    { added }: SessionRequest,
+    { principal, added }: SessionRequest,
   ): ShareOutcome | undefined {
-    const sessions = this.#all.size + (known === undefined ? 1 : 0)
-    const partitions = this.#partitionCount - (known?.partitions.size ?? 0) + added.length
-    return (
-      this.#refusalOfUnknown(added, []) ??
-      this.#refusalAbove('group.share.max.share.sessions', sessions) ??
-      this.#refusalAbove('chronik.share.session.partitions.max', partitions)
-    )
+    return this.#refusalOfUnknown(added, []) ?? this.#limits.refusal(principal, added.length, known)
   }
 
   #refusalToContinue(
@@ -187,10 +198,7 @@ export class ShareSessions {
     for (const partition of forgotten) kept.delete(topicPartitionKey(partition))
     return (
       this.#refusalOfUnknown(fresh, kept.values()) ??
-      this.#refusalAbove(
-        'chronik.share.session.partitions.max',
-        this.#partitionCount + fresh.length,
-      )
+      this.#limits.refusal(known.principal, kept.size + fresh.length, known)
     )
   }
 
@@ -207,19 +215,10 @@ export class ShareSessions {
     const errorMessage = `A share session may have at most ${UNKNOWN_PARTITIONS_MAX} partitions that do not exist. Refresh the metadata.`
     return { errorCode: ErrorCode.SHARE_SESSION_LIMIT_REACHED, errorMessage }
   }
-
-  #refusalAbove(
-    setting: 'group.share.max.share.sessions' | 'chronik.share.session.partitions.max',
-    count: number,
-  ): ShareOutcome | undefined {
-    const max = this.#cluster.brokerConfigs()[setting]
-    if (count <= max) return undefined
-    this.#bounds.refused('a share session', setting, max)
-    const errorMessage = `This node has reached its limit of ${max} (${setting}).`
-    return { errorCode: ErrorCode.SHARE_SESSION_LIMIT_REACHED, errorMessage }
-  }
 }
 
-function sessionKey({ groupId, memberId }: Pick<SessionRequest, 'groupId' | 'memberId'>): string {
+type ShareMemberId = Pick<SessionRequest, 'groupId' | 'memberId'>
+
+export function sessionKey({ groupId, memberId }: ShareMemberId): string {
   return `${memberId.length}:${memberId}${groupId}`
 }

@@ -1,5 +1,6 @@
 // Decides one command of the share coordinator against the state: the record to append, if any, and the result.
 
+import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch } from '../../base/brand.ts'
 import { eraOf } from '../../base/era.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -84,6 +85,7 @@ function initialize(
   // A retry must not undo what was consumed since the first attempt.
   if (state?.stateEpoch === stateEpoch) return { result: SUCCEEDED }
   if (isFenced(state, command)) return refuse(ErrorCode.FENCED_STATE_EPOCH)
+  assert(stateEpoch > (state?.stateEpoch ?? -1), 'state is replaced without a higher state epoch')
   const value: ShareSnapshot = {
     ...{ snapshotEpoch: nextSnapshotEpoch(state), stateEpoch, leaderEpoch: -1 },
     ...{ startOffset, stateBatches: [], deliveryCompleteCount: 0, totals: NO_DELIVERY_TOTALS },
@@ -151,7 +153,13 @@ function recordOf(
   leaderEpoch: number,
   { nowMs, updatesPerSnapshot }: StateDecisionContext,
 ): ShareStateRecord {
+  assert(leaderEpoch >= state.leaderEpoch, 'the leader epoch of a share partition goes back')
   const merged = mergeProgress(state, update)
+  assertStorable(merged)
+  assert(
+    finishedCount(merged) >= finishedCount(state),
+    'an update makes finished records available again',
+  )
   const deliveryCompleteCount = Math.min(
     countOffsets(merged.stateBatches, isDeliveryDone),
     INT32_MAX,
@@ -160,6 +168,23 @@ function recordOf(
   if (updateCount >= updatesPerSnapshot) return nextSnapshot(id, { ...state, ...after }, nowMs)
   const value = { ...after, snapshotEpoch: state.snapshotEpoch, stateBatches: update.stateBatches }
   return { id, type: 'update', value }
+}
+
+/** Checked before a record is written, never on replay: stored state must always load. */
+function assertStorable({ startOffset, stateBatches }: DeliveryProgress): void {
+  let next = startOffset
+  for (const { firstOffset, lastOffset, deliveryState } of stateBatches) {
+    assert(
+      next <= firstOffset && firstOffset <= lastOffset,
+      'state batches overlap or do not ascend',
+    )
+    assert(deliveryState !== DeliveryState.ACQUIRED, 'a lock is about to be stored')
+    next = lastOffset + 1
+  }
+}
+
+function finishedCount({ startOffset, stateBatches }: DeliveryProgress): number {
+  return startOffset + countOffsets(stateBatches, isDeliveryDone)
 }
 
 export function nextSnapshot(

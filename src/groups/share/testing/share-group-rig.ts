@@ -107,14 +107,19 @@ export class ShareGroupRig {
     {
       epoch = this.epochs.get(memberId) ?? 0,
       topics,
-    }: { readonly epoch?: number; readonly topics?: readonly string[] } = {},
+      rackId = null,
+    }: {
+      readonly rackId?: string | null
+      readonly epoch?: number
+      readonly topics?: readonly string[]
+    } = {},
   ): Promise<ShareHeartbeatResponse> {
     const subscribedTopicNames = topics ?? (epoch === 0 ? ['t'] : null)
     const request = {
       groupId: 'g',
       memberId,
       memberEpoch: epoch,
-      rackId: null,
+      rackId,
       subscribedTopicNames,
     }
     const context = { clientId: 'client', clientHost: '/127.0.0.1', apiVersion: 1 }

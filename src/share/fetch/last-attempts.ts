@@ -1,0 +1,201 @@
+// Makes a record's last attempt the only record that its member holds in the whole cluster. A client merges the responses of all nodes
+// into one poll, and if another record crashes it then, this record is archived unprocessed.
+//
+//   asking ──▶ waiting ──▶ granted ──▶ delivered      a reservation of a member, by the node that has the last attempt
+//      └───────────────────────▲
+//
+// While a reservation lasts, no node delivers other records to the member. It is granted once the member holds no locks anywhere. The
+// other nodes' pauses are leases, so they end by themselves if this node fails. Of two nodes that reserve one member, the lower id wins.
+
+import { assert } from '../../base/assert.ts'
+import type { NodeId } from '../../base/brand.ts'
+import type { Env, Timer } from '../../env/env.ts'
+import type { SharePartition } from '../delivery/share-partition.ts'
+import type { ShareCluster } from '../ports.ts'
+import { PauseCalls, type PauseRequest } from './pause-calls.ts'
+import { sessionKey, type ShareSession, type ShareSessions } from './share-sessions.ts'
+
+export interface LastAttemptsOptions {
+  readonly env: Pick<Env, 'clock' | 'timers'>
+  readonly cluster: Pick<ShareCluster, 'nodeId' | 'calls' | 'pausablePeers' | 'groupConfigs'>
+  readonly sessions: Pick<ShareSessions, 'get'>
+}
+
+/** A partition of a session whose next record has one attempt left. */
+export interface LastAttempt {
+  /** Its `topicPartitionKey`. */
+  readonly key: string
+  readonly partition: SharePartition
+}
+
+/**
+ * What a fetch may acquire. `free`: anything but a last attempt. `asking`: nothing yet, and it is woken within one RPC. `paused`: nothing,
+ * and it is interrupted when that ends. Otherwise only this last attempt.
+ */
+export type FetchPermit = 'free' | 'asking' | 'paused' | LastAttempt
+
+interface Reservation extends LastAttempt {
+  readonly session: ShareSession
+  phase: 'asking' | 'waiting' | 'granted' | 'delivered'
+  /** When the phase has lasted long enough, on the monotonic clock. */
+  untilMs: number
+  timer: Timer | undefined
+}
+
+const PAUSE_LEASE_MS = 3_000
+const WAITING_INTERVAL_MS = 100
+const RENEWAL_INTERVAL_MS = 500
+/** A member that fetches from one node at a time needs a while to come back. */
+const GRANT_MS = 5_000
+
+export class LastAttempts {
+  readonly #options: LastAttemptsOptions
+  readonly #calls: PauseCalls
+  /** Both are by `sessionKey`. */
+  readonly #reservations = new Map<string, Reservation>()
+  /** The leases of other nodes. A member may be paused before it has a session here. */
+  readonly #pauses = new Map<string, Map<NodeId, Timer>>()
+
+  constructor(options: LastAttemptsOptions) {
+    this.#options = options
+    this.#calls = new PauseCalls(options.cluster.calls, (from, request) =>
+      this.#onPause(from, request),
+    )
+  }
+
+  /** `next`: a last attempt that the fetch could acquire. The member is reserved for it, unless it is reserved already. */
+  permit(session: ShareSession, next: LastAttempt | undefined): FetchPermit {
+    const key = sessionKey(session)
+    if (this.#pauses.has(key)) return 'paused'
+    const reservation = this.#reservations.get(key) ?? (next && this.#reserve(session, next))
+    if (reservation === undefined) return 'free'
+    // Another member may have taken the record since the grant.
+    if (reservation.phase === 'granted' && reservation.partition.isLastAttemptNext())
+      return reservation
+    return reservation.phase === 'asking' ? 'asking' : 'paused'
+  }
+
+  onDelivered(session: ShareSession): void {
+    const reservation = this.#reservations.get(sessionKey(session))
+    assert(reservation?.phase === 'granted', 'a last attempt was delivered without a grant')
+    this.#enter(reservation, 'delivered', this.#lockMs(session))
+  }
+
+  /** Ends the member's reservation at once if it is obsolete. Call it after a request has changed the session or its locks. */
+  review(session: ShareSession): void {
+    const reservation = this.#reservations.get(sessionKey(session))
+    if (reservation !== undefined && this.#isObsolete(reservation)) this.#end(reservation)
+  }
+
+  close(): void {
+    for (const reservation of this.#reservations.values()) this.#end(reservation)
+    for (const leases of this.#pauses.values()) for (const timer of leases.values()) timer.cancel()
+    this.#pauses.clear()
+  }
+
+  #reserve(session: ShareSession, { key, partition }: LastAttempt): Reservation {
+    const reservation: Reservation = {
+      session,
+      key,
+      partition,
+      phase: 'asking',
+      // A member that renews its locks may never be idle, and must not be starved for that.
+      untilMs: this.#options.env.clock.monotonicMs() + this.#lockMs(session),
+      timer: undefined,
+    }
+    this.#reservations.set(sessionKey(session), reservation)
+    if (this.#options.cluster.pausablePeers().length === 0) this.#advance(reservation, true)
+    else void this.#renew(reservation)
+    return reservation
+  }
+
+  async #renew(reservation: Reservation): Promise<void> {
+    const { session, phase } = reservation
+    const isIdleElsewhere = await this.#pauseElsewhere(session, PAUSE_LEASE_MS)
+    if (this.#reservations.get(sessionKey(session)) !== reservation) return
+    if (this.#isObsolete(reservation)) return this.#end(reservation)
+    this.#advance(reservation, isIdleElsewhere)
+    if (phase === 'asking') session.fetch?.wake()
+    // The member was busy when that fetch arrived, and may have failed since. Only a new fetch shows that it is alive.
+    else if (phase === 'waiting' && reservation.phase === 'granted') session.fetch?.interrupt()
+  }
+
+  #advance(reservation: Reservation, isIdleElsewhere: boolean): void {
+    const { clock, timers } = this.#options.env
+    if (reservation.phase === 'asking' || reservation.phase === 'waiting') {
+      const isIdle = isIdleElsewhere && !reservation.session.hasLocks
+      if (isIdle || clock.monotonicMs() >= reservation.untilMs) {
+        this.#enter(reservation, 'granted', GRANT_MS)
+      } else {
+        reservation.phase = 'waiting'
+      }
+    }
+    const delayMs = reservation.phase === 'waiting' ? WAITING_INTERVAL_MS : RENEWAL_INTERVAL_MS
+    reservation.timer = timers.after(delayMs, () => void this.#renew(reservation))
+  }
+
+  #enter(reservation: Reservation, phase: 'granted' | 'delivered', forMs: number): void {
+    reservation.phase = phase
+    reservation.untilMs = this.#options.env.clock.monotonicMs() + forMs
+  }
+
+  #isObsolete({ session, key, partition, phase, untilMs }: Reservation): boolean {
+    const { env, sessions } = this.#options
+    if (sessions.get(session) !== session) return true
+    const hasExpired = env.clock.monotonicMs() >= untilMs
+    if (phase === 'delivered') return hasExpired || !partition.hasLocksOf(session.memberId)
+    if (phase === 'granted' && hasExpired) return true
+    return !session.partitions.has(key) || !partition.isLastAttemptNext()
+  }
+
+  #end({ session, timer, phase }: Reservation): void {
+    timer?.cancel()
+    this.#reservations.delete(sessionKey(session))
+    void this.#pauseElsewhere(session, 0)
+    if (phase === 'asking') session.fetch?.wake()
+    else session.fetch?.interrupt()
+  }
+
+  #pauseElsewhere({ groupId, memberId }: ShareSession, durationMs: number): Promise<boolean> {
+    return this.#calls.send(this.#options.cluster.pausablePeers(), {
+      groupId,
+      memberId,
+      durationMs,
+    })
+  }
+
+  /** Whether the member is paused and idle here. */
+  #onPause(from: NodeId, request: PauseRequest): boolean {
+    const { env, cluster, sessions } = this.#options
+    if (request.durationMs <= 0) {
+      this.#resume(from, request)
+      return false
+    }
+    const key = sessionKey(request)
+    const own = this.#reservations.get(key)
+    if (own !== undefined && (own.phase === 'delivered' || cluster.nodeId < from)) return false
+    const leases = this.#pauses.get(key) ?? new Map<NodeId, Timer>()
+    this.#pauses.set(key, leases)
+    leases.get(from)?.cancel()
+    leases.set(
+      from,
+      env.timers.after(request.durationMs, () => this.#resume(from, request)),
+    )
+    if (own !== undefined) this.#end(own)
+    return sessions.get(request)?.hasLocks !== true
+  }
+
+  #resume(from: NodeId, member: PauseRequest): void {
+    const key = sessionKey(member)
+    const leases = this.#pauses.get(key)
+    leases?.get(from)?.cancel()
+    if (leases?.delete(from) !== true || leases.size > 0) return
+    this.#pauses.delete(key)
+    // The member may have failed on the other node's record, and then must not take the next one with it.
+    this.#options.sessions.get(member)?.fetch?.interrupt()
+  }
+
+  #lockMs({ groupId }: ShareSession): number {
+    return this.#options.cluster.groupConfigs(groupId)['share.record.lock.duration.ms']
+  }
+}
