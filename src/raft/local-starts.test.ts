@@ -103,3 +103,9 @@ test('R5: what went from the disk was committed: it is never cut, but given up b
   assert.deepEqual(kinds(suspect.receive(3, { ...outlived, starts })), ['mismatch to 3'])
   assert.deepEqual([suspect.raft.logStart, suspect.raft.end], [0, at(1, 0)])
 })
+
+test('a new leader that knows no commit yet still names the epoch at its log start', () => {
+  const single = new Single().lead()
+  assert.ok(single.raft.commit.epoch < 1)
+  assert.deepEqual(single.raft.startPlan(single.local).keep, at(1, 0))
+})

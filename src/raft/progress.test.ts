@@ -21,6 +21,14 @@ test('an acknowledgement that was on its way answers nothing that is still to be
   assert.equal(progress.state, 'probe', 'it is asked anew after a reconnect')
 })
 
+test('an answer from before a log reset is stale, unless the follower was down in between', () => {
+  const progress = new Progress({ isVoter: true, up: true, next: at(1, 5) })
+  progress.begun(asOffset(4))
+  assert.equal(progress.begun(asOffset(0)), false)
+  progress.down()
+  assert.equal(progress.begun(asOffset(0)), true)
+})
+
 test('who defers is asked again where it was, and not before', () => {
   const progress = new Progress({ isVoter: true, up: true, next: at(1, 5) })
   progress.sent(at(1, 7), sentWith)

@@ -8,7 +8,7 @@ import { eventsOfLoss } from './accepted-loss.ts'
 import { mayDeleteReplica, tombstoneOf } from './removal.ts'
 import { Cluster } from './testing/cluster.ts'
 import { runSchedule } from './testing/schedule.ts'
-import { at, INSTALL, kinds, NOW, Single, term } from './testing/single.ts'
+import { ACK, at, INSTALL, kinds, NOW, Single, term } from './testing/single.ts'
 import { NO_VOTE, TIMING } from './testing/test-node.ts'
 import { voterSetOf, votersOf } from './testing/voters.ts'
 
@@ -79,6 +79,46 @@ test('a leader outside the new set hands over, and a member of it finishes', () 
   ask(cluster, [4, 2, 3])
   assert.deepEqual(finish(cluster), { leader: 4, voters: '4,2,3' })
   assert.equal(cluster.nowMs, nowMs)
+})
+
+test('a leader that hands over leads until its successor has won', () => {
+  const cluster = started(3, 1)
+  beginJoint(cluster, [4, 2, 3])
+  cluster.settle()
+  cluster.tick(1)
+  assert.equal(cluster.core(1).role, 'leader')
+  assert.ok(cluster.inFlight({ to: 4 }).some(({ message }) => message.kind === 'timeout-now'))
+})
+
+test("a new member is ready only once it holds the start of the leader's epoch durably", () => {
+  const single = new Single().lead()
+  single.step({ kind: 'learners', nodes: [asNodeId(4)] })
+  single.up(4)
+  single.sync()
+  for (const node of [2, 3]) {
+    single.send(node)
+    single.receive(node, ACK)
+  }
+  single.send(4)
+  single.receive(4, { ...ACK, durable: at(1, 6) })
+  assert.equal(single.raft.canChangeVoters(votersOf([1, 2, 4])), false)
+  single.receive(4, ACK)
+  assert.equal(single.raft.canChangeVoters(votersOf([1, 2, 4])), true)
+})
+
+test('a drain that does not commit in time is cancelled, and appends flow until the next attempt', () => {
+  const cluster = started(3, 1)
+  beginJoint(cluster, [1, 2, 4])
+  cluster.settle()
+  cluster.append(1)
+  const leader = cluster.core(1)
+  for (const acceptsAppends of [false, true, false]) {
+    cluster.tick(1)
+    assert.deepEqual(
+      [leader.acceptsAppends, leader.deadlineMs - cluster.nowMs],
+      [acceptsAppends, TIMING.transferMs],
+    )
+  }
 })
 
 test('a change waits for new members that answer, and for the previous change', () => {

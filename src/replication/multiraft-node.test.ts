@@ -458,3 +458,18 @@ test('it knows what formats its own build reads, and takes none for granted of a
   const known = [node.knowsLevel(one, max), node.knowsLevel(one, max + 1), node.knowsLevel(two, 1)]
   assert.deepEqual(known, [true, false, false])
 })
+
+test('raising the feature level may fail once the node has closed its groups', async (t) => {
+  const cluster = await ScriptedCluster.start()
+  const { node: multiraft, store } = cluster
+  const failed = t.mock.method(multiraft, 'failed', () => {})
+  t.mock.method(store, 'raiseLevel', () => Promise.reject(new Error('the store is closed')))
+  const raise = async (): Promise<number> => {
+    multiraft.raiseLevel(Level.MEMBERSHIP)
+    await new Promise((resolve) => setImmediate(resolve))
+    return failed.mock.callCount()
+  }
+  assert.equal(await raise(), 1)
+  multiraft.close()
+  assert.equal(await raise(), 1)
+})

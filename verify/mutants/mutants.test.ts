@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict'
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { addedLines } from './changed-lines.ts'
-import { readMutants } from './read-mutants.ts'
+import { parseKillers } from './killers.ts'
+import { readMutants, ROOT } from './read-mutants.ts'
+import { sampleOf } from './sample.ts'
 import { TARGETS } from './targets.ts'
 
 describe('mutants that no test can tell from the original', () => {
@@ -19,4 +23,31 @@ test('a diff selects the lines that it adds or replaces, and none for a deletion
   const second = ['--- /dev/null', '+++ b.ts', '@@ -0,0 +1,2 @@', '+x', '+y']
   const lines = addedLines([...first, ...second].join('\n'))
   assert.deepEqual([...lines], ['a.ts:3', 'b.ts:1', 'b.ts:2'])
+})
+
+for (const [name, { stages }] of Object.entries(TARGETS)) {
+  test(`the killers of ${name} name only test files that its stages run`, () => {
+    const files = stages
+      .flatMap((stage) => (stage.kind === 'unit' ? stage.tests : []))
+      .flatMap(({ folder, only }) =>
+        readdirSync(join(ROOT, folder)).filter((file) => only.test(file)),
+      )
+    const text = readFileSync(join(import.meta.dirname, `killers-${name}.txt`), 'utf8')
+    const named = [...parseKillers(text).values()].flatMap((one) =>
+      one.kind === 'unit' ? one.file : [],
+    )
+    assert.deepEqual(
+      [...new Set(named)].filter((file) => !files.includes(file)),
+      [],
+    )
+  })
+}
+
+test('a sample depends on its seed, and one more mutant replaces at most one of it', () => {
+  const mutants = Array.from({ length: 500 }, (_, i) => ({ key: `mutant ${i}` }))
+  const sample = sampleOf(mutants, { count: 50, seed: 1 })
+  assert.equal(sample.length, 50)
+  assert.notDeepEqual(sampleOf(mutants, { count: 50, seed: 2 }), sample)
+  const later = sampleOf([{ key: 'new' }, ...mutants], { count: 50, seed: 1 })
+  assert.ok(later.filter((one) => !sample.includes(one)).length <= 1)
 })
