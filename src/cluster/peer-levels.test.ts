@@ -34,7 +34,7 @@ class Asker {
 }
 
 /** One tagged field, of two bytes: builds that do not know it pass over it. */
-const LAST_CALL = `010002${'0017'}`
+const LAST_CALL = `010002${'0018'}`
 
 const fails = (message: string) => () => Promise.reject(new CallError(message))
 
