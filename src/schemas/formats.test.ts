@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { fromBinary, toBinary } from '@bufbuild/protobuf'
+import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
 import { schemaFormats } from './formats.ts'
 import type { CompatibilityLevel, ReferencedSchema, SchemaSource, SchemaType } from './schema.ts'
 import { inlineSchemaEnv, valueOf } from './testing/inline.ts'
@@ -201,8 +203,54 @@ describe('Protobuf', () => {
     assert.match(normalized, /message A.*map<bool, .M.B>.*message B.*map<bool, .M.A>/s)
   })
 
+  it('gives a message one index in the stored text and in the descriptor', async () => {
+    const descriptorOf = async (schema: SchemaSource) =>
+      fromBinary(
+        FileDescriptorProtoSchema,
+        Buffer.from(valueOf(await formats.render(schema, 'serialized')), 'base64'),
+      )
+    const nestedIn = async (schema: SchemaSource) =>
+      (await descriptorOf(schema)).messageType[0]!.nestedType.map(({ name }) => name)
+    const writtenIn = (text: string) => text.match(/(?<= message )\w+/g)
+    const written = proto3('map<bool, bool> tags = 1; message A {} message B {}')
+    assert.deepEqual(await nestedIn(written), ['A', 'B', 'TagsEntry'])
+
+    const entry = 'message TagsEntry { option map_entry = true; bool key = 1; bool value = 2; }'
+    const generated = proto3(`repeated TagsEntry tags = 1; message A {} ${entry} message B {}`)
+    const { text, normalized } = valueOf(await formats.parse(generated))
+    assert.deepEqual(writtenIn(text), ['A', 'TagsEntry_Placeholder', 'B'])
+    assert.deepEqual(writtenIn(normalized), ['A', 'B'])
+    assert.deepEqual(await nestedIn(protobuf(text)), ['A', 'TagsEntry', 'B'])
+    assert.equal(valueOf(await formats.parse(protobuf(text))).text, text)
+    assert.equal(await broken(protobuf(text), written), '')
+    assert.deepEqual(
+      await formats.render(protobuf(text), 'comparable'),
+      await formats.render(written, 'comparable'),
+    )
+
+    const grouped = await descriptorOf(
+      protobuf('message M { optional group G = 1 {} message A {} }'),
+    )
+    grouped.messageType[0]!.nestedType.reverse()
+    const base64 = Buffer.from(toBinary(FileDescriptorProtoSchema, grouped)).toString('base64')
+    const stored = valueOf(await formats.parse(protobuf(base64)))
+    assert.deepEqual(writtenIn(stored.text), ['G_Placeholder', 'A'])
+    assert.deepEqual(writtenIn(stored.normalized), ['G_Placeholder', 'A'])
+  })
+
+  it('accepts an unused import without a reference only from another registry', async () => {
+    const importing = (field: string) => protobuf(`import "gone.proto"; message M { ${field} }`)
+    assert.match(await refusal(importing('')), /add a reference/)
+    assert.ok((await formats.parse(importing(''), { lenient: true })).ok)
+    assert.ok(!(await formats.parse(importing('optional Gone g = 1;'), { lenient: true })).ok)
+  })
+
   it('applies each compatibility rule', async () => {
     const cases = [
+      ['oneof o { M a = 1; M b = 2; }', 'oneof p { M a = 1; }', 'ONEOF_FIELD_REMOVED M.b'],
+      ['oneof o { M a = 1; M b = 2; }', 'oneof o { M a = 1; } M b = 2;', ''],
+      ['oneof o { M a = 1; M b = 2; }', 'oneof o { M a = 1; } oneof p { M b = 2; }', ''],
+      ['oneof o { M a = 1; M b = 2; }', '', ''],
       ['int32 a = 1; string b = 2;', 'bool renamed = 1; repeated bytes b = 2; M c = 3;', ''],
       ['int32 a = 1;', 'enum E { Z = 0; } optional E a = 1;', ''],
       ['int32 a = 1;', 'oneof o { int32 a = 1; int32 b = 2; }', ''],
@@ -245,6 +293,15 @@ describe('Protobuf', () => {
       await broken(importing('bool'), importing('bytes')),
       'FIELD_SCALAR_KIND_CHANGED I.a',
     )
+    const from = (name: string, type: string) =>
+      protobuf(`import "i"; message M { optional ${name}.I i = 1; }`, [
+        { name: 'i', text: `package ${name}; message I { optional ${type} a = 1; }` },
+      ])
+    assert.equal(await broken(from('v1', 'bool'), from('v2', 'bool')), '')
+    assert.equal(
+      await broken(from('v1', 'bool'), from('v2', 'bytes')),
+      'FIELD_SCALAR_KIND_CHANGED v1.I.a',
+    )
   })
 })
 
@@ -283,6 +340,23 @@ describe('JSON Schema', () => {
       ],
       [{ not: { type: 'number' } }, { not: integer }, 'NOT_TYPE_EXTENDED #/not'],
       [{ allOf: [text, { minLength: 2 }] }, text, 'MIN_LENGTH_ADDED #/minLength'],
+      [
+        { contains: text, minContains: 3 },
+        { contains: text },
+        'MIN_CONTAINS_INCREASED #/minContains',
+      ],
+      [
+        { contains: text },
+        { contains: text, minContains: 0 },
+        'MIN_CONTAINS_INCREASED #/minContains',
+      ],
+      [{ contains: text, maxContains: 3 }, { contains: text }, 'MAX_CONTAINS_ADDED #/maxContains'],
+      [{ additionalItems: false }, {}, 'ADDITIONAL_ITEMS_REMOVED #/additionalItems'],
+      [
+        { dependencies: { a: integer } },
+        { dependencies: { a: { type: 'number' } } },
+        'TYPE_NARROWED #/dependencies/a',
+      ],
       [{ uniqueItems: true }, {}, 'UNIQUE_ITEMS_ADDED #/uniqueItems'],
       [{ items: [text, text] }, { items: [text] }, 'ITEM_ADDED_TO_OPEN_CONTENT_MODEL #/items/1'],
       [

@@ -84,7 +84,7 @@ export type SchemaResult<T> =
   | { readonly ok: false; readonly problem: SchemaProblem }
 
 export interface SchemaParseOptions {
-  /** Accepts Avro defaults that do not match their field's type, as other registries do; for imports and look-ups. Default: false. */
+  /** Accepts what other registries do, such as an Avro default of the wrong type or an unused Protobuf import; for imports and look-ups. Default: false. */
   readonly lenient?: boolean
 }
 
@@ -95,7 +95,8 @@ export interface SchemaFormats {
   check(check: CompatibilityCheck): Promise<SchemaResult<readonly Incompatibility[]>>
   /**
    * The schema in one of the REST API's `format`s: `serialized` (Protobuf, a base64 FileDescriptorProto named `fileName`, or
-   * "default") or `resolved` (Avro, with references inlined). Any other combination returns the text unchanged.
+   * "default") or `resolved` (Avro, with references inlined). `comparable` is a text that is equal for all spellings of a
+   * schema, and is never stored. Any other combination returns the text unchanged.
    */
   render(schema: SchemaSource, format: string, fileName?: string): Promise<SchemaResult<string>>
   /** Ends the worker thread. Pending and later calls return `busy`. */

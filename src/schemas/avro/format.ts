@@ -13,6 +13,8 @@ export const avroFormat: SchemaFormat<AvroSchema> = {
     normalized: printAvro(schema, { normalize: true }),
   }),
   differences: ({ reader, writer }) => avroDifferences(reader.root, writer.root),
-  render: (schema, format) =>
-    format === 'resolved' ? printAvro(schema, { resolve: true }) : undefined,
+  render: (schema, format) => {
+    if (format === 'comparable') return printAvro(schema, { resolve: true, normalize: true })
+    return format === 'resolved' ? printAvro(schema, { resolve: true }) : undefined
+  },
 }

@@ -1,6 +1,6 @@
 // The compatibility rules for JSON arrays.
 
-import type { ExactJson, ExactObject } from '../exact-json.ts'
+import { type ExactJson, ExactNumber, ExactObject } from '../exact-json.ts'
 import type { SchemaDifference } from '../schema.ts'
 import { listAt } from './keywords.ts'
 import {
@@ -68,13 +68,7 @@ export function arrayDifferences(input: RuleInput): SchemaDifference[] {
     reader.get('uniqueItems') === true && !valuesAt(writers, 'uniqueItems').includes(true)
   return [
     ...positions.flat(),
-    ...(rest.length > 0 && read.rest === false
-      ? jsonDifference(
-          'ADDITIONAL_ITEMS_REMOVED',
-          restPath,
-          'the writer allows additional items, and the reader does not',
-        )
-      : rest),
+    ...(rest.length > 0 && read.rest === false ? additionalItemsRemoved(restPath) : rest),
     ...(isUniqueAdded
       ? jsonDifference(
           'UNIQUE_ITEMS_ADDED',
@@ -83,6 +77,34 @@ export function arrayDifferences(input: RuleInput): SchemaDifference[] {
         )
       : []),
     ...boundDifferences(input, 'Items'),
-    ...unchangedKeywords(input, ['contains', 'minContains', 'maxContains']),
+    ...containsDifferences(input),
+    ...additionalItemsWithoutTuple(input),
   ]
+}
+
+/** The counts are compared only for the same `contains`. */
+function containsDifferences(input: RuleInput): SchemaDifference[] {
+  const { reader } = input
+  const changed = unchangedKeywords(input, ['contains'])
+  if (changed.length > 0 || !reader.has('contains')) return changed
+  const withDefault = (schema: ExactObject): ExactObject =>
+    new ExactObject([['minContains', new ExactNumber('1')], ...schema])
+  const writers = input.writers
+    .filter((writer) => input.same(reader.get('contains'), writer.get('contains')))
+    .map(withDefault)
+  return boundDifferences({ ...input, reader: withDefault(reader), writers }, 'Contains')
+}
+
+/** Validators ignore `additionalItems` without `items`. Confluent's registry compares it all the same, so a change fails in both. */
+function additionalItemsWithoutTuple(input: RuleInput): SchemaDifference[] {
+  const { reader, writers } = input
+  if ([reader, ...writers].some((one) => one.has('items') || one.has('prefixItems'))) return []
+  const read = reader.get('additionalItems') ?? true
+  const found = input.compare('/additionalItems', read, valuesAt(writers, 'additionalItems'))
+  return found.length > 0 && read === false ? additionalItemsRemoved('/additionalItems') : found
+}
+
+function additionalItemsRemoved(path: string): SchemaDifference[] {
+  const description = 'the writer allows additional items, and the reader does not'
+  return jsonDifference('ADDITIONAL_ITEMS_REMOVED', path, description)
 }

@@ -20,5 +20,7 @@ export function createJsonSchemaFormat(): SchemaFormat<JsonSchemaGraph> {
     }),
     differences: ({ reader, writer, policy }) =>
       jsonSchemaDifferences(reader, writer, policy === 'LENIENT'),
+    render: ({ root }, format) =>
+      format === 'comparable' ? printExactJson(root, true) : undefined,
   }
 }

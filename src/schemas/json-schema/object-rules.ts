@@ -161,7 +161,12 @@ function dependencies(input: RuleInput): SchemaDifference[] {
         .filter((each) => each !== undefined)
       if (!Array.isArray(dependency)) {
         const schemas = theirs.filter((each) => !Array.isArray(each))
-        return input.compare(path, dependency, [new ExactObject([['type', 'object']]), ...schemas])
+        // A dependency applies to an object. One of another type is compared as it stands, as in Confluent's registry.
+        const isOfOtherType = valuesAt(input.conjuncts(schemas), 'type').some(
+          (type) => ![type].flat().includes('object'),
+        )
+        const object = isOfOtherType ? [] : [new ExactObject([['type', 'object']])]
+        return input.compare(path, dependency, [...object, ...schemas])
       }
       const implied = new Set(theirs.flat())
       const missing = dependency.filter((other) => !implied.has(other) && !required.has(other))

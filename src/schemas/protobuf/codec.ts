@@ -12,6 +12,7 @@ import {
   toJsonString,
 } from '@bufbuild/protobuf'
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire'
+import type { DescriptorProto } from '@bufbuild/protobuf/wkt'
 import { InvalidSchemaError, quoteExcerpt } from '../errors.ts'
 import { type ExactJson, ExactNumber, ExactObject } from '../exact-json.ts'
 import {
@@ -21,8 +22,9 @@ import {
   InvalidRecordError,
 } from '../records/codec.ts'
 import type { SchemaSource } from '../schema.ts'
-import { packageScopeName } from './file.ts'
+import { packageScopeName, type ProtoFile } from './file.ts'
 import { loadProtobuf, type ProtoSchema } from './load.ts'
+import { indexedMessages } from './message-indexes.ts'
 
 export function protobufCodec(source: SchemaSource): RecordCodec {
   const schema = loadProtobuf(source, { lenient: true })
@@ -50,7 +52,7 @@ export function protobufCodec(source: SchemaSource): RecordCodec {
       }),
     encode(value, name) {
       const type = messageNamed(schema, name)
-      const indexes = indexesOf(type)
+      const indexes = indexesOf(schema.file, type)
       const writer = new BinaryWriter()
       for (const number of indexes.join() === '0' ? [0] : [indexes.length, ...indexes])
         writer.sint32(number)
@@ -68,29 +70,45 @@ export function protobufCodec(source: SchemaSource): RecordCodec {
   }
 }
 
-function messageAt(
+type Counting = (siblings: readonly DescriptorProto[]) => readonly DescriptorProto[]
+
+/** Indexes that name no record type in the stored text were counted as protoc does, or without the map entries. */
+function messageAt(schema: ProtoSchema, indexes: readonly number[]): DescMessage | undefined {
+  const asStored: Counting = (siblings) => indexedMessages(schema.file, siblings)
+  return (
+    countTo(schema, indexes, asStored) ??
+    countTo(schema, indexes, (siblings) => asStored(siblings).filter((one) => !isMapEntry(one))) ??
+    countTo(schema, indexes, (siblings) => siblings)
+  )
+}
+
+const isMapEntry = ({ options }: DescriptorProto): boolean => options?.mapEntry === true
+
+function countTo(
   { file, registry }: ProtoSchema,
   indexes: readonly number[],
+  counted: Counting,
 ): DescMessage | undefined {
   let name = packageScopeName(file.proto)
   let siblings = file.proto.messageType
   for (const index of indexes) {
-    // Some serializers do not count map entries, and no record is one.
-    const counted = siblings[index]?.options?.mapEntry
-      ? siblings.filter(({ options }) => !options?.mapEntry)
-      : siblings
-    const message = counted[index]
-    if (message === undefined) return undefined
+    const message = counted(siblings)[index]
+    if (message === undefined || isMapEntry(message)) return undefined
     name += `.${message.name}`
     siblings = message.nestedType
   }
   return registry.getMessage(name.slice(1))
 }
 
-function indexesOf(type: DescMessage): number[] {
-  const { parent, file, proto } = type
-  if (parent === undefined) return [file.proto.messageType.indexOf(proto)]
-  return [...indexesOf(parent), parent.proto.nestedType.indexOf(proto)]
+function indexesOf(file: ProtoFile, { parent, proto, typeName }: DescMessage): number[] {
+  const siblings = parent?.proto.nestedType ?? file.proto.messageType
+  const index = indexedMessages(file, siblings).indexOf(proto)
+  if (index < 0) {
+    throw new InvalidSchemaError(
+      `${quoteExcerpt(typeName)} is a group, which has no message index; use the message that contains it`,
+    )
+  }
+  return parent === undefined ? [index] : [...indexesOf(file, parent), index]
 }
 
 /** `name` may leave out the package. */

@@ -11,8 +11,9 @@ import {
 } from '@bufbuild/protobuf/wkt'
 import { StepBudget } from '../errors.ts'
 import type { SchemaDifference } from '../schema.ts'
-import { declaredOneof, protoScopes } from './file.ts'
+import { declaredOneof, packageScopeName, protoScopes } from './file.ts'
 import type { ProtoSchema } from './load.ts'
+import { placeholdersOf } from './message-indexes.ts'
 
 /** Types of one group read each other's bytes. Each other type is alone in its group. */
 const WIRE_GROUPS: readonly (readonly FieldType[])[] = [
@@ -41,8 +42,8 @@ class Comparison {
   readonly #writer: ProtoSchema
   readonly #budget = new StepBudget()
   readonly #differences: SchemaDifference[] = []
-  /** Full names of the messages to compare: the writer's own, and imported ones that fields lead to. */
-  readonly #names = new Set<string>()
+  /** The reader's and the writer's full names of the messages to compare: the writer's own, and imported ones that fields lead to. */
+  readonly #pairs = new Map<string, readonly [read: string, written: string]>()
   /** The fields of both schemas with their edition features resolved. */
   readonly #resolved = new Map<Field, DescField>()
 
@@ -61,15 +62,25 @@ class Comparison {
       const description = `the reader's package is "${read.package}", and the writer's is "${written.package}"`
       return [{ rule: 'PACKAGE_CHANGED', path: '(package)', description }]
     }
-    for (const { name, message } of protoScopes(written)) {
-      if (message !== undefined && !message.options?.mapEntry) this.#names.add(name)
+    for (const { name, messages } of protoScopes(written)) {
+      const placeholders = placeholdersOf(this.#writer.file, messages)
+      for (const one of messages) {
+        if (one.options?.mapEntry || placeholders.has(one)) continue
+        this.#compareLater(`${name}.${one.name}`, `${name}.${one.name}`)
+      }
     }
-    for (const name of this.#names) {
-      const [reader, writer] = [messageNamed(this.#reader, name), messageNamed(this.#writer, name)]
-      if (reader !== undefined && writer !== undefined) this.#message(name.slice(1), reader, writer)
-      else this.#report('MESSAGE_REMOVED', name.slice(1), 'the reader does not have this message')
+    for (const [readName, writtenName] of this.#pairs.values()) {
+      const reader = messageNamed(this.#reader, readName)
+      const writer = messageNamed(this.#writer, writtenName)
+      const path = writtenName.slice(1)
+      if (reader !== undefined && writer !== undefined) this.#message(path, reader, writer)
+      else this.#report('MESSAGE_REMOVED', path, 'the reader does not have this message')
     }
     return this.#differences
+  }
+
+  #compareLater(readName: string, writtenName: string): void {
+    this.#pairs.set(`${readName} ${writtenName}`, [readName, writtenName])
   }
 
   #message(path: string, reader: DescriptorProto, writer: DescriptorProto): void {
@@ -88,7 +99,11 @@ class Comparison {
       }
       if (other !== undefined) this.#field(at, field, other)
     }
-    const readerOneofs = new Set(reader.field.map((field) => oneofName(reader, field)))
+    // A oneof remains if the reader has its name or one of its fields. Removing it whole is compatible.
+    const remaining = new Set([
+      ...reader.field.map((field) => oneofName(reader, field)),
+      ...writer.field.filter(({ number }) => read.has(number)).map((one) => oneofName(writer, one)),
+    ])
     for (const field of writer.field) {
       const other = read.get(field.number)
       const at = `${path}.${field.name}`
@@ -100,15 +115,11 @@ class Comparison {
         )
       }
       const oneof = oneofName(writer, field)
-      if (
-        oneof !== undefined &&
-        readerOneofs.has(oneof) &&
-        (other && oneofName(reader, other)) !== oneof
-      ) {
+      if (oneof !== undefined && other === undefined && remaining.has(oneof)) {
         this.#report(
           'ONEOF_FIELD_REMOVED',
           at,
-          `the reader's oneof ${oneof} does not have field ${field.number}`,
+          `the reader does not have field ${field.number} of the writer's oneof ${oneof}`,
         )
       }
     }
@@ -160,8 +171,13 @@ class Comparison {
       // An entry's name follows its field's name, which may change.
       else if (read?.options?.mapEntry && written?.options?.mapEntry) {
         this.#budget.descend(() => this.#message(path, read, written))
-      } else if (reader.typeName === writer.typeName) this.#names.add(writer.typeName)
-      else if (read?.options?.mapEntry || written?.options?.mapEntry) mismatch('FIELD_KIND_CHANGED')
+      } else if (
+        reader.typeName === writer.typeName ||
+        nameInPackage(this.#reader, reader) === nameInPackage(this.#writer, writer)
+      ) {
+        this.#compareLater(reader.typeName, writer.typeName)
+      } else if (read?.options?.mapEntry || written?.options?.mapEntry)
+        mismatch('FIELD_KIND_CHANGED')
       else mismatch('FIELD_NAMED_TYPE_CHANGED')
     } else if (wireGroup(reader) !== wireGroup(writer)) mismatch('FIELD_SCALAR_KIND_CHANGED')
     else if (reader.type !== FieldType.STRING && reader.type !== FieldType.BYTES) {
@@ -194,6 +210,12 @@ class Comparison {
 function messageNamed(schema: ProtoSchema, fullName: string): DescriptorProto | undefined {
   const symbol = schema.symbols.get(fullName)
   return symbol?.kind === 'message' ? symbol.message : undefined
+}
+
+/** A message type that moves to another package is compared with its namesake there. */
+function nameInPackage(schema: ProtoSchema, { typeName }: Field): string {
+  const file = schema.symbols.get(typeName)?.file.proto
+  return typeName.slice(file === undefined ? 0 : packageScopeName(file).length)
 }
 
 function oneofName(message: DescriptorProto, field: Field): string | undefined {

@@ -31,6 +31,10 @@ export class ProtoFile {
   readonly offsets = new Map<object | string, number>()
   /** Type names as they were written. Linking replaces those in the descriptor with full names. */
   readonly writtenNames = new Map<object, Partial<Record<TypeNameKey, string>>>()
+  /** The messages that the text declares through a map or a group. */
+  readonly implicitMessages = new Set<DescriptorProto>()
+  /** The messages that the file's fields, extensions and methods name. */
+  readonly usedMessages = new Set<DescriptorProto>()
 
   constructor(proto: FileDescriptorProto, text?: string) {
     this.proto = proto

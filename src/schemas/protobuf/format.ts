@@ -5,17 +5,20 @@ import { type FileDescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/p
 import type { SchemaFormat } from '../format.ts'
 import { protobufDifferences } from './compatibility.ts'
 import { loadProtobuf, type ProtoSchema } from './load.ts'
+import { descriptorInIndexOrder } from './message-indexes.ts'
 import { printProtoFile } from './print.ts'
 
 export const protobufFormat: SchemaFormat<ProtoSchema> = {
   parse: loadProtobuf,
   canonical: ({ file }) => ({
-    text: printProtoFile(file, false),
-    normalized: printProtoFile(file, true),
+    text: printProtoFile(file, 'stored'),
+    normalized: printProtoFile(file, 'normalized'),
   }),
   differences: ({ reader, writer }) => protobufDifferences(reader, writer),
-  render: ({ file }, format, fileName) =>
-    format === 'serialized' ? serialized(file.proto, fileName) : undefined,
+  render: ({ file }, format, fileName) => {
+    if (format === 'comparable') return printProtoFile(file, format)
+    return format === 'serialized' ? serialized(descriptorInIndexOrder(file), fileName) : undefined
+  },
 }
 
 function serialized(proto: FileDescriptorProto, name: string): string {

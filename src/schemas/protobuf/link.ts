@@ -101,6 +101,7 @@ export function linkProtoFile(
     }
     file.writtenNames.set(element, { ...file.writtenNames.get(element), [key]: written })
     element[key] = fullName
+    if (symbol.kind === 'message') file.usedMessages.add(symbol.message)
     return symbol
   }
   const linkField = (field: FieldDescriptorProto, scope: string): void => {

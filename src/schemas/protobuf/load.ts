@@ -26,7 +26,7 @@ export interface ProtoSchema {
 const ROOT_NAME = '(schema)'
 
 export function loadProtobuf(source: SchemaSource, options: SchemaParseOptions = {}): ProtoSchema {
-  const loader = new ProtoLoader(source)
+  const loader = new ProtoLoader(source, options.lenient ?? false)
   const file = loader.load(ROOT_NAME, source.text, options.lenient ?? false)
   return { file, symbols: loader.symbols, registry: loader.registry() }
 }
@@ -37,8 +37,11 @@ class ProtoLoader {
   /** In dependency order. */
   readonly #files = new Map<string, ProtoFile>()
   readonly #loading = new Set<string>()
+  /** Confluent's registry stores schemas with an import that no reference provides, if they use none of its types. */
+  readonly #allowsMissingImports: boolean
 
-  constructor(source: SchemaSource) {
+  constructor(source: SchemaSource, allowsMissingImports: boolean) {
+    this.#allowsMissingImports = allowsMissingImports
     this.#references = new Map(source.references.map(({ name, text }) => [name, text]))
   }
 
@@ -78,7 +81,11 @@ class ProtoLoader {
     const loaded = this.#files.get(path)
     if (loaded !== undefined) return loaded
     if (this.#loading.has(path)) importer.fail(`${quoteExcerpt(path)} imports itself`, path)
-    const content = this.#references.get(path) ?? builtInProtoFile(path)
+    let content = this.#references.get(path) ?? builtInProtoFile(path)
+    // A referenced schema is stored already, so it is not refused for its imports either.
+    if (this.#allowsMissingImports || importer.proto.name !== ROOT_NAME) {
+      content ??= create(FileDescriptorProtoSchema, { name: path })
+    }
     if (content === undefined) {
       return importer.fail(
         `the import ${quoteExcerpt(path)} is not built in; add a reference with this name`,
@@ -108,7 +115,7 @@ class ProtoLoader {
     const registry = this.registry(proto)
     return refusedByLibrary(() => {
       recoverOptions(file, registry)
-      return printProtoFile(file, false)
+      return printProtoFile(file, 'stored')
     })
   }
 }

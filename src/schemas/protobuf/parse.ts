@@ -210,6 +210,7 @@ class ProtoParser {
     if (owned !== undefined) {
       owned.name = field.typeName = isGroup ? name : mapEntryName(name)
       this.#file.offsets.set(owned, this.#file.offsets.get(field) ?? 0)
+      this.#file.implicitMessages.add(owned)
       container.messages.push(owned)
     }
     if (isGroup && owned !== undefined) {

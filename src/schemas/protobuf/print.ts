@@ -1,5 +1,5 @@
 // Prints a linked file as `.proto` text in the layout of Confluent's registry: no comments, and declarations grouped by kind. Records
-// name their message by its index among its siblings, so parsing the output gives every message the index that it had.
+// name their message by its index among its siblings, so the output keeps the order of messages (see `message-indexes.ts`).
 
 import * as pb from '@bufbuild/protobuf/wkt'
 import { sortedByKey } from '../exact-json.ts'
@@ -13,6 +13,7 @@ import {
   type ProtoFile,
   type TypeNameKey,
 } from './file.ts'
+import { placeholderFor, placeholdersOf } from './message-indexes.ts'
 import { commaBlock, indentLines, printOptionValue } from './options.ts'
 import { protoStringLiteral } from './tokens.ts'
 
@@ -20,12 +21,17 @@ const Label = pb.FieldDescriptorProto_Label
 const FieldType = pb.FieldDescriptorProto_Type
 type Field = pb.FieldDescriptorProto
 
-/** `normalize` sorts whatever has no significant order, and writes full type names. */
-export function printProtoFile(file: ProtoFile, normalize: boolean): string {
-  return new ProtoPrinter(file, normalize).file()
+/**
+ * `normalized` sorts whatever has no significant order, and writes full type names. It adds no placeholders, because a Java serializer
+ * that asks for it does not count map entries. `comparable` also leaves out where maps and groups stand among the messages.
+ */
+export type ProtoLayout = 'stored' | 'normalized' | 'comparable'
+
+export function printProtoFile(file: ProtoFile, layout: ProtoLayout): string {
+  return new ProtoPrinter(file, layout).file()
 }
 
-/** The messages of one scope. A map or a group declares its message implicitly, which takes an index too. */
+/** The messages of one scope. A map or a group declares its message implicitly, and protoc gives that an index too. */
 class Siblings {
   readonly scope: string
   readonly #owned = new Map<Field, pb.DescriptorProto>()
@@ -37,9 +43,10 @@ class Siblings {
     scope: string,
     messages: readonly pb.DescriptorProto[],
     fields: readonly Field[],
-    hasGroups: boolean,
+    { file, layout }: { readonly file: ProtoFile; readonly layout: ProtoLayout },
   ) {
     this.scope = scope
+    const hasGroups = (file.proto.syntax || 'proto2') === 'proto2'
     const byName = new Map(messages.map((message) => [`${scope}.${message.name}`, message]))
     for (const field of fields) {
       const message = byName.get(field.typeName)
@@ -54,7 +61,19 @@ class Siblings {
       byName.delete(field.typeName)
     }
     const owned = new Set(this.#owned.values())
-    this.#pending = [...messages.entries()].filter(([, message]) => !owned.has(message)).reverse()
+    const lastWritten = messages.findLastIndex((message) => !owned.has(message))
+    const needsPlaceholder = (message: pb.DescriptorProto, index: number): boolean =>
+      index < lastWritten && owned.has(message) && !file.implicitMessages.has(message)
+    let ordered = messages
+    if (layout === 'comparable') {
+      const placeholders = placeholdersOf(file, messages)
+      ordered = messages.filter((message) => !owned.has(message) && !placeholders.has(message))
+    } else if (layout === 'stored' && messages.some(needsPlaceholder)) {
+      ordered = messages
+        .map((one, index) => (needsPlaceholder(one, index) ? placeholderFor(one, messages) : one))
+        .filter((message) => !owned.has(message))
+    }
+    this.#pending = [...ordered.entries()].filter(([, message]) => !owned.has(message)).reverse()
   }
 
   ownedBy(field: Field): pb.DescriptorProto | undefined {
@@ -84,12 +103,14 @@ class Siblings {
 
 class ProtoPrinter {
   readonly #file: ProtoFile
+  readonly #layout: ProtoLayout
   readonly #normalize: boolean
   readonly #syntax: string
 
-  constructor(file: ProtoFile, normalize: boolean) {
+  constructor(file: ProtoFile, layout: ProtoLayout) {
     this.#file = file
-    this.#normalize = normalize
+    this.#layout = layout
+    this.#normalize = layout !== 'stored'
     this.#syntax = file.proto.syntax || 'proto2'
   }
 
@@ -136,7 +157,7 @@ class ProtoPrinter {
     messages: readonly pb.DescriptorProto[],
     fields: readonly Field[],
   ): Siblings {
-    return new Siblings(scope, messages, fields, this.#syntax === 'proto2')
+    return new Siblings(scope, messages, fields, { file: this.#file, layout: this.#layout })
   }
 
   /** Messages and enums, then extensions. */

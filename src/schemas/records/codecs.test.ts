@@ -197,8 +197,20 @@ describe('Protobuf records', () => {
     await assert.rejects(encode(schema, cells({ ok: 'maybe' })), /p\.A\.ok/)
   })
 
+  it('does not count the implicit messages of maps and groups', async () => {
+    const nested = 'message X { optional int32 x = 1; } message Y { optional int32 y = 1; }'
+    for (const field of ['map<string, int32> m = 1;', 'optional group G = 1 {}']) {
+      const events = source('PROTOBUF', `message E { ${field} ${nested} }`)
+      assert.deepEqual([...(await encode(events, '{"y":1}', 'E.Y'))], [4, 0, 2, 8, 1])
+      assert.equal(await decode(events, Buffer.of(4, 0, 0, 8, 1)), '{"x":1}')
+      assert.equal(await decode(events, Buffer.of(4, 0, 2, 8, 1)), '{"y":1}')
+    }
+    const grouped = source('PROTOBUF', 'message E { optional group G = 1 {} }')
+    await assert.rejects(encode(grouped, '{}', 'E.G'), /is a group/)
+  })
+
   it('names nested messages by their indexes', async () => {
-    assert.deepEqual([...(await encode(schema, '{"n":1}', 'B.C'))], [4, 2, 2, 8, 1])
+    assert.deepEqual([...(await encode(schema, '{"n":1}', 'B.C'))], [4, 2, 0, 8, 1])
     for (const index of [2, 0])
       assert.equal(await decode(schema, Buffer.of(4, 2, index, 8, 1)), '{"n":1}')
     assert.equal(await decode(schema, Buffer.of(2, 4)), 'the schema has no message at index 2')

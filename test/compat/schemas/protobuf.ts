@@ -6,12 +6,14 @@ import path from 'node:path'
 import { createFileRegistry, fromBinary, toBinary, toJson } from '@bufbuild/protobuf'
 import {
   type FileDescriptorProto,
+  FieldDescriptorProto_Type,
   FileDescriptorProtoSchema,
   FileDescriptorSetSchema,
   MethodOptionsSchema,
 } from '@bufbuild/protobuf/wkt'
 import { runOk } from '../../../src/chaos/processes/process.ts'
 import { builtInProtoFile } from '../../../src/schemas/protobuf/built-ins.ts'
+import { protoScopes } from '../../../src/schemas/protobuf/file.ts'
 import { protobufFormat } from '../../../src/schemas/protobuf/format.ts'
 import { SAMPLE_PROTOS } from '../../../src/schemas/testing/sample-protos.ts'
 import { cacheDirectory } from '../install.ts'
@@ -40,6 +42,10 @@ export async function compareWithProtoc(directory: string): Promise<string> {
     const base64 = protobufFormat.render?.(parse(text), 'serialized', name) ?? ''
     return fromBinary(FileDescriptorProtoSchema, Buffer.from(base64, 'base64'))
   }
+  const parsedAs = (name: string, text: string): FileDescriptorProto => ({
+    ...ours(name, text),
+    messageType: parse(text).file.proto.messageType,
+  })
   const printed = new Map<string, string>()
   for (const theirs of compiled.file) {
     const { name } = theirs
@@ -52,9 +58,11 @@ export async function compareWithProtoc(directory: string): Promise<string> {
       )
         delete method.options
     }
-    assert.deepEqual(asJson(ours(name, text)), asJson(theirs))
+    // The serialized form of text has the implicit messages last; that of a descriptor keeps protoc's order.
+    assert.deepEqual(asJson(parsedAs(name, text)), asJson(theirs))
     const base64 = Buffer.from(toBinary(FileDescriptorProtoSchema, theirs)).toString('base64')
     printed.set(name, canonical(base64).text)
+    assert.deepEqual(messageNames(ours(name, canonical(base64).text)), messageNames(theirs))
     const builtIn = builtInProtoFile(name)
     if (typeof builtIn === 'string') {
       const { messageType, enumType } = ours(name, builtIn)
@@ -67,6 +75,23 @@ export async function compareWithProtoc(directory: string): Promise<string> {
     assert.equal(canonical(base64).normalized, canonical(printed.get(again.name) ?? '').normalized)
   }
   return `protobuf: ${compiled.file.length} files, 0 differences`
+}
+
+/** Without the map entries and groups that follow the last other message, whose order follows that of the printed fields. */
+function messageNames(file: FileDescriptorProto): string[][] {
+  return protoScopes(file)
+    .map(({ name, message, messages, extensions }) => {
+      const groups = [...(message?.field ?? []), ...extensions].filter(
+        ({ type }) => type === FieldDescriptorProto_Type.GROUP,
+      )
+      const last = messages.findLastIndex(
+        (one) =>
+          !one.options?.mapEntry &&
+          !groups.some(({ typeName }) => typeName === `${name}.${one.name}`),
+      )
+      return messages.slice(0, last + 1).map((one) => `${name}.${one.name}`)
+    })
+    .filter((names) => names.length > 0)
 }
 
 async function installProtoc(): Promise<string> {
