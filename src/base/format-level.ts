@@ -52,6 +52,8 @@ export const Level = {
   LINK: 14,
   /** The metadata holds what each link process could not copy. */
   LINK_REPORTS: 15,
+  /** Commands of the schema registry have more options (`registry/rest/feature-level.ts`). */
+  REGISTRY_OPTIONS: 15,
   /** A linked or restored batch keeps a maximum timestamp outside [-1, 2^53) in its header. */
   WIDE_BATCH_HEADERS: 15,
   /** A node pauses the other nodes' deliveries to a member of a share group during a record's last attempt. */

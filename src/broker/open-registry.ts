@@ -29,6 +29,8 @@ export function openRegistry(parts: Parts): RegistryService {
 function registryCluster({ host, controller }: Parts): RegistryCluster {
   return {
     nodeId: host.nodeId,
+    clusterId: () => controller.image.clusterId,
+    level: () => levelOf(controller.image),
     topic: () => {
       const topic = internalTopic(controller.image, SCHEMAS_TOPIC)
       if (topic === undefined) return undefined

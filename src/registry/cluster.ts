@@ -15,6 +15,9 @@ export interface RegistryTopic {
 
 export interface RegistryCluster {
   readonly nodeId: NodeId
+  clusterId(): string
+  /** The active feature level. */
+  level(): number
   /** Undefined until the first write creates it. */
   topic(): RegistryTopic | undefined
   /** True once this node's metadata holds everything that was committed before the call. */

@@ -97,7 +97,7 @@ export class RegistryExecutor {
 
   #queryContext(table: RegistryTable, { asker }: RegistryCall): RegistryQueryContext {
     const access = new RegistryAccess(this.#options.authorizer, asker)
-    return { table, access, formats: this.#formats }
+    return { table, access, formats: this.#formats, configs: this.#options.configs() }
   }
 
   #changeContext(

@@ -11,7 +11,7 @@ import { encodeRegistryRpc } from './rpc.ts'
 import { currentIdFloors, nextSchemaId } from './state/ids.ts'
 import { decodeRegistryRecord, encodeRegistryRecord, type RegistryRecord } from './state/records.ts'
 import { RegistryTable } from './state/table.ts'
-import { recordNamesOf } from './validation/subject-names.ts'
+import { recordNamesOf, schemaIdProblem } from './validation/subject-names.ts'
 
 const FIXTURE = join(import.meta.dirname, 'fixtures/level-11.json')
 
@@ -101,6 +101,18 @@ test('record names of Protobuf schemas include nested messages', () => {
     '  enum E {\n    Z = 0;\n  }\n  message B {\n  }\n}\nmessage C {}\n'
   const names = recordNamesOf({ schemaType: 'PROTOBUF', schema: proto, references: [] })
   assert.deepEqual(names, ['shop.A', 'shop.A.B', 'shop.C'])
+  const grouped = 'message A {\n  optional group G = 1 {\n    message B {}\n  }\n}\n'
+  const inGroup = recordNamesOf({ schemaType: 'PROTOBUF', schema: grouped, references: [] })
+  assert.deepEqual(inGroup, ['A', 'A.G', 'A.G.B'])
+})
+
+test("schema id validation follows the alias of a topic's subject", () => {
+  const table = new RegistryTable()
+  table.apply(schema('shared', 1))
+  table.apply({ keytype: 'CONFIG', key: { subject: 't-value' }, value: { alias: 'shared' } })
+  const question = { schema: { id: 1 }, context: '.', field: 'value', strategy: 'topic' } as const
+  assert.equal(schemaIdProblem(table, { ...question, topic: 't' }), undefined)
+  assert.match(schemaIdProblem(table, { ...question, topic: 'u' }) ?? '', /not registered/)
 })
 
 test('a restored log that ends before its id floors still skips ids', () => {

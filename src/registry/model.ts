@@ -59,6 +59,8 @@ export interface RegistryConfig {
   readonly compatibilityGroup?: string | undefined
   readonly alias?: string | undefined
   readonly normalize?: boolean | undefined
+  /** False: a new schema is parsed as leniently as an imported one. */
+  readonly validateNewSchemas?: boolean | undefined
   readonly defaultMetadata?: SchemaMetadata | undefined
   readonly overrideMetadata?: SchemaMetadata | undefined
   readonly defaultRuleSet?: SchemaRuleSet | undefined

@@ -17,6 +17,7 @@ import {
   type RegistryCommandKind,
   type RegistryResult,
 } from './commands/commands.ts'
+import { isRepeatableRegistration } from './commands/register.ts'
 import { RegistryError, RegistryErrorCode } from './errors.ts'
 import { RegistryExecutor } from './executor.ts'
 import {
@@ -90,7 +91,8 @@ export class SchemaRegistry {
         const error = new RegistryError(reply.code, reply.message)
         if (!isUnknownOutcome(error)) throw unknown ?? error
         // Only a registration is idempotent: a repeated deletion of "latest" would delete another version.
-        if (isRegistryChange(command) && command.kind !== 'register') throw error
+        const isRepeatable = command.kind === 'register' && isRepeatableRegistration(command)
+        if (isRegistryChange(command) && !isRepeatable) throw error
         if (isRegistryChange(command)) unknown = error
       }
       await new Promise<void>((resolve) => env.timers.after(RETRY_MS, resolve))

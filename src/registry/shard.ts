@@ -9,6 +9,7 @@ import type { RegistryOptions } from './cluster.ts'
 import type { RegistryDecision } from './commands/context.ts'
 import { RegistryError } from './errors.ts'
 import { currentIdFloors } from './state/ids.ts'
+import { assertRegistryBatch } from './state/invariants.ts'
 import {
   decodeRegistryRecord,
   encodeRegistryRecord,
@@ -120,7 +121,9 @@ export class RegistryShard {
     if (records.length === 0) return result
     const first: RegistryRecord[] =
       floors === table.floors ? [] : [{ keytype: 'ID_FLOORS', key: {}, value: floors }]
-    const write = this.#shard.append([...first, ...records])
+    const batch = [...first, ...records]
+    assertRegistryBatch(table, batch)
+    const write = this.#shard.append(batch)
     const error = await write.settled
     if (error === ErrorCode.NONE) return result
     if (write.accepted) {

@@ -7,6 +7,8 @@ export const DEFAULT_CONTEXT = '.'
 export const ANY_CONTEXT = ':*:'
 /** The scope of the config and the mode of the whole registry. Other scopes are `:.context:` and subjects. */
 export const GLOBAL_SCOPE = ''
+/** Confluent's name for the global scope, in the paths of configs and modes. */
+export const GLOBAL_CONTEXT = '.__GLOBAL'
 
 const NAME_CHARACTERS_MAX = 512
 const CONTEXT_NAME = /^\.[\w.-]{0,254}$/

@@ -19,6 +19,8 @@ const OPERATIONS: Readonly<Record<RegistryCommandKind, AclOperation | null>> = {
   ...{ config: describeConfigs, setConfig: alterConfigs, deleteConfig: alterConfigs },
   ...{ mode: describeConfigs, setMode: alterConfigs, deleteMode: alterConfigs },
   deleteContext: alterConfigs,
+  checkImport: alterConfigs,
+  reserveIds: alterConfigs,
 }
 
 export class RegistryAccess {
@@ -75,8 +77,15 @@ export class RegistryAccess {
     if ('subject' in command) this.require(operation, command.subject)
     else this.require(operation, 'scope' in command ? command.scope : GLOBAL_SCOPE)
     // An importer chooses ids, which all subjects of the context share.
-    if (command.kind === 'setMode' && command.mode === 'IMPORT') {
+    if (
+      command.kind === 'checkImport' ||
+      (command.kind === 'setMode' && command.mode === 'IMPORT')
+    ) {
       this.require(alterConfigs, GLOBAL_SCOPE)
+    }
+    // It does what the compatibility level NONE would.
+    if (command.kind === 'register' && command.force === true) {
+      this.require(alterConfigs, command.subject)
     }
   }
 }

@@ -1,11 +1,18 @@
 // Decides the commands that change the registry: each returns records and a result, or throws RegistryError.
 
+import { AclOperation } from '../../security/rights.ts'
 import { contentDigest } from '../content.ts'
 import { RegistryError, subjectNotFound, versionNotFound } from '../errors.ts'
 import type { SubjectVersion } from '../model.ts'
 import type { RegistryRecord } from '../state/records.ts'
 import { entryBytes, type RegistryTable } from '../state/table.ts'
-import { contextOfSubject, GLOBAL_SCOPE, joinSubject, splitSubject } from '../subjects.ts'
+import {
+  contextOfSubject,
+  DEFAULT_CONTEXT,
+  GLOBAL_SCOPE,
+  joinSubject,
+  splitSubject,
+} from '../subjects.ts'
 import {
   LATEST_VERSION,
   type RegistryChangeKind,
@@ -21,6 +28,7 @@ import {
   requireVersions,
   requireWritable,
 } from './context.ts'
+import { reserveIds } from './imports.ts'
 import { decideRegister } from './register.ts'
 
 type Decided<Kind extends RegistryChangeKind> = RegistryDecision<RegistryResult<Kind>>
@@ -34,6 +42,7 @@ type Changes = {
 
 const CHANGES: Changes = {
   register: decideRegister,
+  reserveIds,
 
   deleteVersion: ({ table }, command) => {
     const { subject, permanent } = command
@@ -93,6 +102,9 @@ const CHANGES: Changes = {
   },
 
   deleteContext: ({ table }, { context }) => {
+    if (context === DEFAULT_CONTEXT) {
+      throw new RegistryError('notPermitted', 'The default context cannot be deleted.')
+    }
     const scope = joinSubject(context, '')
     requireWritable(table, scope)
     if (hasSubjects(table, scope, () => true)) {
@@ -102,10 +114,15 @@ const CHANGES: Changes = {
     return { records: table.contexts.has(context) ? [tombstone] : [], result: null }
   },
 
-  setConfig: ({ table, checkLimit }, { scope, config }) => {
+  setConfig: ({ table, checkLimit }, { scope, config, clear = [] }) => {
     requireWritable(table, scope)
     const old = table.config(scope)
-    const value = { ...old, ...config }
+    const settings = Object.entries({ ...old, ...config }).filter(([name]) => !clear.includes(name))
+    if (settings.length === 0) {
+      const tombstone: RegistryRecord = { keytype: 'CONFIG', key: { subject: scope }, value: null }
+      return { records: old === undefined ? [] : [tombstone], result: null }
+    }
+    const value = Object.fromEntries(settings)
     const growth = entryBytes(scope, value) - (old === undefined ? 0 : entryBytes(scope, old))
     if (growth > 0) checkLimit('chronik.schema.registry.bytes.max', table.counts.bytes + growth)
     return { records: [{ keytype: 'CONFIG', key: { subject: scope }, value }], result: null }
@@ -134,11 +151,21 @@ const CHANGES: Changes = {
     return { records: [{ keytype: 'MODE', key: { subject: scope }, value }], result: null }
   },
 
-  deleteMode: ({ table }, { scope }) => {
+  deleteMode: ({ table, access }, { scope, recursive = false }) => {
     const old = table.mode(scope)
-    if (old === undefined && scope !== GLOBAL_SCOPE) throw subjectNotFound(scope)
-    const tombstone: RegistryRecord = { keytype: 'MODE', key: { subject: scope }, value: null }
-    return { records: old === undefined ? [] : [tombstone], result: old ?? 'READWRITE' }
+    const { context, name } = splitSubject(scope)
+    const isRecursive = recursive && name === ''
+    if (old === undefined && scope !== GLOBAL_SCOPE && !isRecursive) throw subjectNotFound(scope)
+    const scopes = isRecursive
+      ? [...table.scopesWithMode()].filter((one) => contextOfSubject(one) === context)
+      : [scope].filter(() => old !== undefined)
+    for (const one of scopes) access.require(AclOperation.alterConfigs, one)
+    const records = scopes.map((subject): RegistryRecord => ({
+      keytype: 'MODE',
+      key: { subject },
+      value: null,
+    }))
+    return { records, result: old ?? table.effectiveMode(scope) }
   },
 }
 

@@ -22,6 +22,7 @@ export interface SchemaInput {
   /** Absent in a registration: that of the latest version. */
   readonly metadata?: SchemaMetadata | undefined
   readonly ruleSet?: SchemaRuleSet | undefined
+  /** In a registration: the number that the new version must get, or LATEST_VERSION if only the latest one can repeat it. */
   readonly version?: number | undefined
   /** The remaining fields need IMPORT mode. */
   readonly id?: number | undefined
@@ -89,6 +90,33 @@ export interface SchemaIdQuestion {
   readonly strategy: SubjectNameStrategy
 }
 
+export interface PlannedVersion {
+  readonly subject: string
+  readonly id: number
+  readonly guid?: string | undefined
+  /** `contentDigest` of what would be stored. */
+  readonly digest: string
+  /** Qualified subjects. */
+  readonly references: readonly string[]
+}
+
+export interface ImportPlan {
+  /** Where IMPORT mode will be set. */
+  readonly scope: string
+  readonly versions: readonly PlannedVersion[]
+  /** Scopes. */
+  readonly configs: readonly string[]
+}
+
+export interface ImportVerdict {
+  /** In the plan's order: why it would be refused, or null. */
+  readonly versions: readonly (string | null)[]
+  readonly configs: readonly (string | null)[]
+  readonly limits: Readonly<
+    Record<'schemaBytes' | 'versions' | 'freeBytes' | 'freeContexts', number>
+  >
+}
+
 /** Each entry is the command's arguments and its result. */
 interface Queries {
   subjects: [SubjectListRequest, ListPage<string>]
@@ -100,7 +128,7 @@ interface Queries {
       Formatted & { properties: readonly (readonly [string, string])[]; deleted: boolean },
     SubjectVersion,
   ]
-  referrers: [OfVersion & Sliced, readonly number[]]
+  referrers: [OfVersion & Sliced & { deleted?: boolean }, readonly number[]]
   byId: [OfId & Formatted & { withMaxId?: boolean }, SubjectVersion & { maxId?: number }]
   byGuid: [Formatted & { guid: string }, SubjectVersion]
   idsOfGuid: [{ guid: string }, readonly { context: string; id: number }[]]
@@ -114,17 +142,28 @@ interface Queries {
   contexts: [Sliced & { prefix: string }, readonly string[]]
   /** Why a record with this schema id may not be produced; null if it may. */
   validateId: [SchemaIdQuestion, string | null]
+  checkImport: [ImportPlan, ImportVerdict]
 }
 
 interface Changes {
-  register: [OfInput & Formatted, { registered: SubjectVersion; isNew: boolean }]
+  /** `force` skips the compatibility check. */
+  register: [
+    OfInput & Formatted & { force?: boolean },
+    { registered: SubjectVersion; isNew: boolean },
+  ]
   deleteVersion: [OfVersion & { permanent: boolean }, number]
   deleteSubject: [OfSubject & { permanent: boolean }, readonly number[]]
   deleteContext: [{ context: string }, null]
-  setConfig: [{ scope: string; config: RegistryConfig }, null]
+  setConfig: [
+    { scope: string; config: RegistryConfig; clear?: readonly string[] | undefined },
+    null,
+  ]
   deleteConfig: [{ scope: string }, RegistryConfig]
   setMode: [{ scope: string; mode: RegistryMode; force: boolean }, null]
-  deleteMode: [{ scope: string }, RegistryMode]
+  /** `recursive` also deletes the modes of a context's subjects. */
+  deleteMode: [{ scope: string; recursive?: boolean }, RegistryMode]
+  /** False: no new schema could get these ids anyway. */
+  reserveIds: [{ context: string; upTo: number }, boolean]
 }
 
 type Commands = Queries & Changes
@@ -139,8 +178,15 @@ export type RegistryCommand<Kind extends RegistryCommandKind = RegistryCommandKi
 export type RegistryResult<Kind extends RegistryCommandKind> = Commands[Kind][1]
 
 const CHANGE_KINDS: Readonly<Record<RegistryChangeKind, true>> = {
-  ...{ register: true, deleteVersion: true, deleteSubject: true, deleteContext: true },
-  ...{ setConfig: true, deleteConfig: true, setMode: true, deleteMode: true },
+  register: true,
+  deleteVersion: true,
+  deleteSubject: true,
+  deleteContext: true,
+  setConfig: true,
+  deleteConfig: true,
+  setMode: true,
+  deleteMode: true,
+  reserveIds: true,
 }
 
 export function isRegistryChange(

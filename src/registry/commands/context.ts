@@ -1,5 +1,6 @@
 // What commands are executed with, and the look-ups that they share.
 
+import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import type { SchemaFormats } from '../../schemas/schema.ts'
 import { RegistryError, subjectNotFound, versionNotFound } from '../errors.ts'
 import type { SubjectVersion } from '../model.ts'
@@ -13,6 +14,7 @@ export interface RegistryQueryContext {
   readonly table: RegistryTable
   readonly access: RegistryAccess
   readonly formats: SchemaFormats
+  readonly configs: BrokerConfigs
 }
 
 /** The table does not change while a change is decided, or the decision is discarded. */

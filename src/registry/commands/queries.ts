@@ -25,14 +25,11 @@ import {
   requireVersion,
   requireVersions,
 } from './context.ts'
+import { requestedContract } from './data-contract.ts'
+import { checkImport } from './imports.ts'
 import { listSchemas, listSubjects, passesDeletedFilter } from './lists.ts'
-import {
-  canonicalize,
-  compatibilityProblems,
-  inFormat,
-  lookUpVersion,
-  withDataContract,
-} from './schemas.ts'
+import { lookUpVersion } from './matching.ts'
+import { canonicalize, compatibilityProblems, inFormat } from './schemas.ts'
 
 /** Of the users of one id or version, which are sent in one piece. */
 const USAGES_MAX = 5000
@@ -68,7 +65,8 @@ const QUERIES: Queries = {
   referrers: ({ table, access }, command) => {
     const ids = table
       .referrers(requireVersion(table, command, true))
-      .filter((one) => !one.deleted && access.allows(AclOperation.describe, one.subject))
+      .filter((one) => command.deleted === true || !one.deleted)
+      .filter((one) => access.allows(AclOperation.describe, one.subject))
       .map(({ id }) => id)
     return usages(
       [...new Set(ids)].toSorted((a, b) => a - b),
@@ -129,7 +127,7 @@ const QUERIES: Queries = {
     return compatibilityProblems(
       context,
       subject,
-      withDataContract(table, command, schema),
+      { ...schema, ...requestedContract(table, command) },
       versions,
     )
   },
@@ -165,6 +163,8 @@ const QUERIES: Queries = {
   },
 
   validateId: ({ table }, question) => schemaIdProblem(table, question) ?? null,
+
+  checkImport,
 }
 
 export async function runRegistryQuery(

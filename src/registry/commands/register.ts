@@ -13,8 +13,8 @@ import { SCHEMA_ID_MAX, type SchemaContent, type SubjectVersion } from '../model
 import { nextSchemaId } from '../state/ids.ts'
 import type { RegistryRecord } from '../state/records.ts'
 import { entryBytes, type RegistryTable } from '../state/table.ts'
-import { contextOfSubject, DEFAULT_CONTEXT } from '../subjects.ts'
-import type { RegistryCommand, RegistryResult } from './commands.ts'
+import { contextOfSubject, DEFAULT_CONTEXT, GLOBAL_CONTEXT } from '../subjects.ts'
+import { LATEST_VERSION, type RegistryCommand, type RegistryResult } from './commands.ts'
 import {
   isLiveVersion,
   type RegistryChangeContext,
@@ -22,13 +22,9 @@ import {
   type RegistryQueryContext,
   requireWritable,
 } from './context.ts'
-import {
-  canonicalize,
-  compatibilityProblems,
-  inFormat,
-  matchingVersion,
-  withDataContract,
-} from './schemas.ts'
+import { contractOfNewVersion, statedVersion } from './data-contract.ts'
+import { repeatedVersion } from './matching.ts'
+import { canonicalize, compatibilityProblems, inFormat } from './schemas.ts'
 
 type Register = RegistryCommand<'register'>
 type Registered = RegistryResult<'register'>
@@ -51,8 +47,19 @@ export async function findRegistered(
   const isImport = input.id !== undefined || table.effectiveMode(subject) === 'IMPORT'
   if (isImport || input.schema === '' || table.versions(subject).length === 0) return undefined
   const schema = await canonicalize(context, { ...command, lenient: true })
-  const found = matchingVersion(table, { ...command, deleted: false }, schema)
+  const found = await repeatedVersion(context, command, schema)
+  if (found !== undefined) requireAsAsked(command, found)
   return found && { registered: await inFormat(context, found, command.format), isNew: false }
+}
+
+/** A stated version below 1 asks for a new version each time. */
+export const isRepeatableRegistration = ({ input }: Register): boolean =>
+  input.id !== undefined || Number(statedVersion(input) ?? 1) > 0
+
+/** Outside IMPORT mode, a client can choose neither a GUID nor that a version is deleted. */
+function requireAsAsked({ subject, input }: Register, version: SubjectVersion): void {
+  if (input.deleted !== true && (input.guid ?? version.guid) === version.guid) return
+  throw notPermitted(`Subject ${subject} is not in import mode, so guid and deleted cannot be set`)
 }
 
 /** Throws RegistryError. */
@@ -72,6 +79,10 @@ export async function decideRegister(
     input.id === undefined
       ? await nextVersion(context, command)
       : await importedVersion(context, command, input.id)
+  if (!isImport) requireAsAsked(command, version)
+  if (isNew && contextOfSubject(subject) === GLOBAL_CONTEXT) {
+    throw new RegistryError('invalidSubject', `The context ${GLOBAL_CONTEXT} has no subjects.`)
+  }
   const records = isNew ? recordsOfVersion(context, version) : []
   return {
     records,
@@ -88,18 +99,19 @@ async function nextVersion(context: RegistryChangeContext, command: Register) {
     isContractOnly && latest !== undefined
       ? { schemaType: latest.schemaType, schema: latest.schema, references: latest.references }
       : await canonicalize(context, { ...command, lenient: false })
-  const existing = matchingVersion(table, { ...command, deleted: false }, schema)
+  const existing = await repeatedVersion(context, command, schema)
   if (existing !== undefined) return { version: existing, isNew: false }
   requireWritable(table, subject)
   const version = versionAfterLast(table, subject)
-  if (input.version !== undefined && input.version !== version) {
+  if (![undefined, LATEST_VERSION, version].includes(input.version)) {
     throw new RegistryError(
       'invalidSchema',
       `The next version of ${subject} is ${version}, not ${input.version}.`,
     )
   }
-  const content = withDataContract(table, command, schema)
-  const reasons = await compatibilityProblems(context, subject, content)
+  const content = { ...schema, ...contractOfNewVersion(table, command, version) }
+  const reasons =
+    command.force === true ? [] : await compatibilityProblems(context, subject, content)
   if (reasons.length > 0) {
     throw new RegistryError(
       'incompatibleSchema',
@@ -123,7 +135,7 @@ async function importedVersion(context: RegistryChangeContext, command: Register
   const { table } = context
   const { subject, input } = command
   const content = {
-    ...(await canonicalize(context, { ...command, lenient: true })),
+    ...(await canonicalize(context, { ...command, lenient: true, isImport: true })),
     metadata: mergeMetadata(input.metadata),
     ruleSet: mergeRuleSets(input.ruleSet),
   }
@@ -140,10 +152,11 @@ async function importedVersion(context: RegistryChangeContext, command: Register
       `Id ${id} belonged to another schema, which was deleted permanently. An id is never reused; import into another context.`,
     )
   }
+  const number = input.version === LATEST_VERSION ? undefined : input.version
   const existing =
-    input.version === undefined
+    number === undefined
       ? table.versions(subject).findLast((one) => one.id === id)
-      : table.version(subject, input.version)
+      : table.version(subject, number)
   if (existing !== undefined && existing.id !== id) {
     throw notPermitted(
       `Version ${existing.version} of ${subject} exists with the id ${existing.id}.`,
@@ -151,10 +164,13 @@ async function importedVersion(context: RegistryChangeContext, command: Register
   }
   const deleted = input.deleted ?? false
   // An import may undelete a version, but not delete one: that needs another ACL and a check of references.
-  if (existing !== undefined && (deleted || !existing.deleted)) {
-    return { version: existing, isNew: false }
+  if (existing?.deleted === false && deleted) {
+    throw notPermitted(
+      `Version ${existing.version} of ${subject} is live; use DELETE to delete it.`,
+    )
   }
-  const version = existing?.version ?? input.version ?? versionAfterLast(table, subject)
+  if (existing?.deleted === deleted) return { version: existing, isNew: false }
+  const version = existing?.version ?? number ?? versionAfterLast(table, subject)
   const placed = { id, version, guid: owner?.guid ?? input.guid, deleted }
   return { version: newVersion(context, subject, content, placed), isNew: true }
 }

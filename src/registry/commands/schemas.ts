@@ -1,27 +1,20 @@
 // The steps of commands that need a schema format: resolving references, canonical text, compatibility, and other output formats.
 
 import { SCHEMA_LIMITS } from '../../schemas/limits.ts'
-import {
-  isProtoDescriptor,
-  type ReferencedSchema,
-  type SchemaResult,
-  type SchemaSource,
-} from '../../schemas/schema.ts'
+import type { ReferencedSchema, SchemaResult, SchemaSource } from '../../schemas/schema.ts'
 import { AclOperation } from '../../security/rights.ts'
-import { isSameJson, isSameSchema, mergeMetadata, mergeRuleSets } from '../content.ts'
+import { isSameSchema } from '../content.ts'
 import { RegistryError } from '../errors.ts'
 import type { SchemaContent, SchemaReference, SubjectVersion } from '../model.ts'
 import { referencedSubject, type RegistryTable } from '../state/table.ts'
 import { LATEST_VERSION, type SchemaInput } from './commands.ts'
 import { isLiveVersion, type RegistryQueryContext } from './context.ts'
 
-/** The metadata property in which a client may state the version that it expects to register. */
-const VERSION_PROPERTY = 'confluent:version'
-
 const invalid = (message: string): RegistryError =>
   new RegistryError('invalidSchema', `Invalid schema: ${message}`)
 
-function valueOf<Value>(result: SchemaResult<Value>): Value {
+/** Throws RegistryError. */
+export function valueOf<Value>(result: SchemaResult<Value>): Value {
   if (result.ok) return result.value
   const { kind, message } = result.problem
   throw kind === 'busy' ? new RegistryError('unavailable', message) : invalid(message)
@@ -67,6 +60,8 @@ export interface CanonicalizeOptions {
   readonly normalize: boolean
   /** For imports and look-ups: accepts soft-deleted references, and what other registries accept. */
   readonly lenient: boolean
+  /** An imported id must stand for the source's text, so nothing normalizes it. */
+  readonly isImport?: boolean
 }
 
 /** The input's schema as it is stored and compared, without metadata and rules. Throws RegistryError. */
@@ -76,7 +71,8 @@ export async function canonicalize(
 ): Promise<SchemaContent> {
   if (input.schema === '')
     throw invalid('the field "schema" is missing or empty; it takes the schema as a string')
-  const normalize = options.normalize || table.effectiveConfig(subject).normalize === true
+  const config = table.effectiveConfig(subject)
+  const normalize = options.isImport !== true && (options.normalize || config.normalize === true)
   const references = input.references.map((reference) => {
     const target = referencedSubject(subject, reference)
     access.require(AclOperation.read, target)
@@ -90,102 +86,22 @@ export async function canonicalize(
   const given = { schemaType: input.schemaType, schema: input.schema, references }
   // Serializers send the same schemas again and again. Stored text is canonical already.
   if (!normalize && table.versions(subject).some((one) => isSameSchema(one, given))) return given
-  const parsed = valueOf(await formats.parse(schemaSourceOf(table, subject, given), { lenient }))
-  if (!normalize) return { ...given, schema: parsed.text }
-  return { ...given, schema: parsed.normalized, references: sortedByName(references) }
-}
-
-const sortedByName = (references: readonly SchemaReference[]): SchemaReference[] =>
-  references.toSorted((a, b) => (a.name < b.name ? -1 : 1))
-
-/** Bounds the work of a look-up that finds nothing. */
-const VERSIONS_NORMALIZED_MAX = 20
-
-/**
- * The version that a look-up finds. If no stored text equals the input, and the input is to be normalized or is a Protobuf descriptor,
- * which does not record how names were written, the newest versions are compared in their normalized forms. Throws RegistryError.
- */
-export async function lookUpVersion(
-  context: RegistryQueryContext,
-  command: Omit<CanonicalizeOptions, 'lenient'> & { readonly deleted: boolean },
-): Promise<SubjectVersion | undefined> {
-  const { table, formats } = context
-  const { subject, input, deleted } = command
-  const lenient = true
-  const exact = matchingVersion(
-    table,
-    command,
-    await canonicalize(context, { ...command, lenient }),
-  )
-  const ignoresSpelling =
-    command.normalize ||
-    table.effectiveConfig(subject).normalize === true ||
-    (input.schemaType === 'PROTOBUF' && isProtoDescriptor(input.schema))
-  if (exact !== undefined || !ignoresSpelling) return exact
-  const wanted = await canonicalize(context, { ...command, normalize: true, lenient })
-  const candidates = table
-    .versions(subject)
-    .filter((one) => one.schemaType === wanted.schemaType && (deleted || !one.deleted))
-    .slice(-VERSIONS_NORMALIZED_MAX)
-    .filter((one) => isSameJson(sortedByName(one.references), wanted.references))
-  for (const one of candidates.toReversed()) {
-    // It may have been deleted, with its references, while another was being parsed.
-    if (table.version(subject, one.version) === undefined) continue
-    const parsed = valueOf(await formats.parse(schemaSourceOf(table, subject, one), { lenient }))
-    const found = parsed.normalized === wanted.schema && matchingVersion(table, command, one)
-    if (found) return found
-  }
-  return undefined
-}
-
-/** Adds the metadata and rules that a new version gets: the input's or else the latest version's, between those of the config. */
-export function withDataContract(
-  table: RegistryTable,
-  { subject, input }: Pick<CanonicalizeOptions, 'subject' | 'input'>,
-  schema: SchemaContent,
-): SchemaContent {
-  const config = table.effectiveConfig(subject)
-  const latest = table.versions(subject).findLast(isLiveVersion)
-  const metadata = input.metadata ?? withoutVersionProperty(latest?.metadata)
-  const ruleSet = input.ruleSet ?? latest?.ruleSet
-  return {
-    ...schema,
-    metadata: mergeMetadata(config.defaultMetadata, metadata, config.overrideMetadata),
-    ruleSet: mergeRuleSets(config.defaultRuleSet, ruleSet, config.overrideRuleSet),
-  }
-}
-
-function withoutVersionProperty(metadata: SchemaContent['metadata']): SchemaContent['metadata'] {
-  const { [VERSION_PROPERTY]: _, ...properties } = metadata?.properties ?? {}
-  return { ...metadata, properties }
-}
-
-/** The newest version that is this input. Metadata and rules count only if the input has them. */
-export function matchingVersion(
-  table: RegistryTable,
-  {
-    subject,
-    input,
-    deleted,
-  }: Pick<CanonicalizeOptions, 'subject' | 'input'> & { deleted: boolean },
-  schema: SchemaContent,
-): SubjectVersion | undefined {
-  const merged = withDataContract(table, { subject, input }, schema)
-  const agrees = (given: unknown, configured: unknown, stored: unknown): boolean =>
-    isSameJson(stored, given) || isSameJson(stored, configured)
-  const matches = table
-    .versions(subject)
-    .filter(
-      (one) =>
-        isSameSchema(one, schema) &&
-        (input.version === undefined || input.version === one.version) &&
-        (input.metadata === undefined ||
-          agrees(mergeMetadata(input.metadata), merged.metadata, one.metadata)) &&
-        (input.ruleSet === undefined ||
-          agrees(mergeRuleSets(input.ruleSet), merged.ruleSet, one.ruleSet)),
+  const parse = async (schema: string) =>
+    valueOf(
+      await formats.parse(schemaSourceOf(table, subject, { ...given, schema }), {
+        lenient: lenient || config.validateNewSchemas === false,
+      }),
     )
-  return matches.findLast(isLiveVersion) ?? (deleted ? matches.at(-1) : undefined)
+  const parsed = await parse(given.schema)
+  if (!normalize) return { ...given, schema: parsed.text }
+  // A client that did not ask for normalization counts map entries in its message indexes. The stored text keeps those indexes.
+  const keepsIndexes = !options.normalize && given.schemaType === 'PROTOBUF'
+  const { normalized } = keepsIndexes ? await parse(parsed.text) : parsed
+  return { ...given, schema: normalized, references: sortedByName(references) }
 }
+
+export const sortedByName = (references: readonly SchemaReference[]): SchemaReference[] =>
+  references.toSorted((a, b) => (a.name < b.name ? -1 : 1))
 
 /** Why the schema may not follow the given versions, by default the subject's live ones. Throws RegistryError. */
 export async function compatibilityProblems(

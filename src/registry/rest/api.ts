@@ -8,6 +8,7 @@ import { RegistryError } from '../errors.ts'
 import { isUnknownOutcome, type SchemaRegistry } from '../registry.ts'
 import { DEFAULT_CONTEXT, parseContext } from '../subjects.ts'
 import { auditRegistryChange } from './audit.ts'
+import { runAtFeatureLevel } from './feature-level.ts'
 import { RestRequest } from './request.ts'
 import { REGISTRY_MEDIA_TYPE, registryErrorResponse } from './responses.ts'
 import { RawBody, REGISTRY_ROUTES, type RunRegistryCommand } from './routes.ts'
@@ -66,9 +67,12 @@ export class RegistryApi {
       ),
       query: new URLSearchParams(query),
       body,
+      clusterId: this.#options.cluster.clusterId(),
       schemaBytesMax: this.#options.configs()['chronik.schema.registry.schema.bytes.max'],
     })
-    const run = (command: RegistryCommand) => this.#run(command, asker)
+    const audited = (command: RegistryCommand) => this.#run(command, asker)
+    const run = (command: RegistryCommand) =>
+      runAtFeatureLevel(this.#options.cluster, audited as RunRegistryCommand, command)
     return found.route(request, run as RunRegistryCommand)
   }
 

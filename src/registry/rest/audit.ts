@@ -16,6 +16,7 @@ const ACTIONS: Readonly<Record<RegistryChangeKind, AuditAction>> = {
   deleteConfig: 'schema.config',
   setMode: 'schema.mode',
   deleteMode: 'schema.mode',
+  reserveIds: 'schema.mode',
 }
 
 const MESSAGES: Readonly<Record<AuditOutcome, string>> = {
@@ -46,7 +47,8 @@ function fieldsOf(change: Change, result: unknown): LogFields | undefined {
       if (result === undefined) return { subject: change.subject }
       const { registered, isNew } = result as RegistryResult<'register'>
       const { subject, version, id } = registered
-      return isNew ? { subject, version, id } : undefined
+      if (!isNew) return undefined
+      return { subject, version, id, ...(change.force === true ? { force: true } : {}) }
     }
     case 'deleteVersion': {
       const version = (result as number | undefined) ?? change.version
@@ -60,10 +62,19 @@ function fieldsOf(change: Change, result: unknown): LogFields | undefined {
       const settings = Object.entries(change.config).map(([name, value]) =>
         typeof value === 'object' ? name : `${name}=${value}`,
       )
-      return { subject: change.scope, set: settings.join(' ') }
+      const cleared = (change.clear ?? []).map((name) => `${name}=null`)
+      return { subject: change.scope, set: [...settings, ...cleared].join(' ') }
     }
     case 'setMode':
       return { subject: change.scope, mode: change.mode }
+    case 'reserveIds':
+      return result === false ? undefined : { context: change.context, reservedUpTo: change.upTo }
+    case 'deleteMode':
+      return {
+        subject: change.scope,
+        reset: true,
+        ...(change.recursive === true ? { recursive: true } : {}),
+      }
     default:
       return { subject: change.scope, reset: true }
   }

@@ -1,8 +1,8 @@
-// Checks the JSON bodies of requests. As in Confluent's API, a null is an absent field and unknown fields are ignored.
+// Checks the JSON bodies of requests. A null is an absent field, except in a config. An unknown field is refused unless it is empty.
 
 import { SCHEMA_LIMITS } from '../../schemas/limits.ts'
 import { COMPATIBILITY_LEVELS, SCHEMA_TYPES } from '../../schemas/schema.ts'
-import { LATEST_VERSION, type SchemaInput } from '../commands/commands.ts'
+import { type ImportPlan, LATEST_VERSION, type SchemaInput } from '../commands/commands.ts'
 import { RegistryError, type RegistryErrorCode } from '../errors.ts'
 import {
   REGISTRY_MODES,
@@ -15,14 +15,28 @@ import {
   type SchemaRule,
   type SchemaRuleSet,
 } from '../model.ts'
-import { DEFAULT_CONTEXT, parseSubject } from '../subjects.ts'
+import { DEFAULT_CONTEXT, parseContext, parseScope, parseSubject } from '../subjects.ts'
 
 export const GUID_PATTERN = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/
 
 /** Of one metadata object or rule set, and of all references of a schema, as JSON. */
 const PART_CHARACTERS_MAX = 64 * 1024
 const RULE_KINDS = ['TRANSFORM', 'CONDITION'] as const
-const RULE_MODES = ['UPGRADE', 'DOWNGRADE', 'UPDOWN', 'WRITE', 'READ', 'WRITEREAD'] as const
+const MIGRATION_MODES = ['UPGRADE', 'DOWNGRADE', 'UPDOWN'] as const
+const RECORD_MODES = ['WRITE', 'READ', 'WRITEREAD'] as const
+/** Registries add these to the versions that they return, and tools send such a version back. They describe it, and set nothing. */
+const DESCRIPTIVE_FIELDS = [
+  'subject',
+  'ts',
+  'md5',
+  'maxId',
+  'schemaTags',
+  'aliases',
+  'associations',
+]
+/** Checks of Confluent's registry that this one never makes, so they can only be false. */
+const ABSENT_CHECKS = ['validateFields', 'validateRules']
+export const IMPORT_PLAN_ITEMS_MAX = 500
 
 type Code = keyof typeof RegistryErrorCode
 
@@ -30,13 +44,14 @@ type Code = keyof typeof RegistryErrorCode
 class Fields {
   readonly #values: ReadonlyMap<string, unknown>
   readonly #code: Code
+  readonly #asked = new Set<string>()
 
   constructor(value: unknown, what: string, code: Code) {
     this.#code = code
     if (typeof value !== 'object' || value === null || Array.isArray(value)) {
       throw this.error(`${what} must be a JSON object`)
     }
-    this.#values = new Map(Object.entries(value).filter(([, field]) => field !== null))
+    this.#values = new Map(Object.entries(value))
   }
 
   error(problem: string, what = 'request'): RegistryError {
@@ -44,7 +59,21 @@ class Fields {
   }
 
   raw(name: string): unknown {
-    return this.#values.get(name)
+    this.#asked.add(name)
+    return this.#values.get(name) ?? undefined
+  }
+
+  /** The known fields that are null. Like `refuseOthers`, call it after reading all of them. */
+  nulls(): string[] {
+    return [...this.#asked].filter((name) => this.#values.get(name) === null)
+  }
+
+  refuseOthers(ignored: readonly string[] = []): void {
+    for (const [name, value] of this.#values) {
+      if (this.#asked.has(name) || ignored.includes(name)) continue
+      if (['null', 'false', '""', '[]', '{}'].includes(JSON.stringify(value))) continue
+      throw this.error(`the field ${name.slice(0, 100)} is not supported`)
+    }
   }
 
   string(name: string): string | undefined {
@@ -95,7 +124,9 @@ class Fields {
   map<Value>(name: string, read: (fields: Fields, key: string) => Value | undefined) {
     if (this.raw(name) === undefined) return undefined
     const fields = new Fields(this.raw(name), name, this.#code)
-    const entries = [...fields.#values.keys()].map((key) => [key, read(fields, key) as Value])
+    const entries = [...fields.#values.keys()]
+      .filter((key) => fields.raw(key) !== undefined)
+      .map((key) => [key, read(fields, key) as Value])
     return Object.fromEntries(entries) as Readonly<Record<string, Value>>
   }
 
@@ -141,17 +172,21 @@ export function parseSchemaBody(body: string, schemaBytesMax: number): SchemaInp
   }
   const guid = fields.string('guid')?.toLowerCase() || undefined
   if (guid !== undefined && !GUID_PATTERN.test(guid)) throw fields.error('guid must be a UUID')
-  // Clients send 0 or -1 for "none".
-  const positive = (name: string) => Math.max(0, fields.integer(name) ?? 0) || undefined
-  return {
+  const input = {
     schemaType: fields.oneOf('schemaType', SCHEMA_TYPES) ?? 'AVRO',
     schema,
     references: referencesOf(fields),
     metadata: metadataOf(fields, 'metadata'),
     ruleSet: ruleSetOf(fields, 'ruleSet'),
-    ...{ id: positive('id'), version: positive('version'), guid },
+    // Clients send 0 or -1 for no id, and 0 for no version.
+    id: Math.max(0, fields.integer('id') ?? 0) || undefined,
+    version: fields.integer('version') || undefined,
+    guid,
     deleted: fields.boolean('deleted'),
   }
+  // An import sends whatever its source returned.
+  if (input.id === undefined) fields.refuseOthers(DESCRIPTIVE_FIELDS)
+  return input
 }
 
 function referencesOf(body: Fields): readonly SchemaReference[] {
@@ -180,6 +215,7 @@ function metadataOf(body: Fields, name: string): SchemaMetadata | undefined {
     properties: fields.stringMap('properties'),
     sensitive: fields.strings('sensitive'),
   }
+  fields.refuseOthers()
   return bounded(present(metadata), name)
 }
 
@@ -187,61 +223,119 @@ function ruleSetOf(body: Fields, name: string): SchemaRuleSet | undefined {
   if (body.raw(name) === undefined) return undefined
   const fields = new Fields(body.raw(name), name, 'invalidRuleSet')
   const phases = RULE_PHASES.map((phase) => {
-    const rules = fields.array(phase)?.map(ruleOf)
+    const rules = fields.array(phase)?.map((rule) => ruleOf(rule, phase === 'migrationRules'))
     if (new Set(rules?.map((rule) => rule.name)).size < (rules?.length ?? 0)) {
       throw fields.error(`two of the ${phase} have the same name`)
     }
     return [phase, rules] as const
   })
   const ruleSet = { ...Object.fromEntries(phases), enableAt: fields.string('enableAt') }
+  fields.refuseOthers()
   return bounded(present(ruleSet), name)
 }
 
-function ruleOf(value: unknown): SchemaRule {
+/** Serializers would never run a rule whose mode belongs to another phase. */
+function ruleOf(value: unknown, isMigration: boolean): SchemaRule {
   const fields = new Fields(value, 'a rule', 'invalidRuleSet')
   const name = fields.string('name') ?? ''
   if (name === '') throw fields.error('a rule needs a name')
   const texts = ['doc', 'type', 'expr', 'onSuccess', 'onFailure'].map(
     (field) => [field, fields.string(field)] as const,
   )
-  return present({
+  const mode = fields.oneOf('mode', isMigration ? MIGRATION_MODES : RECORD_MODES)
+  if (isMigration && mode === undefined) throw fields.error('a migration rule needs a mode')
+  const rule = present({
     name,
     kind: fields.oneOf('kind', RULE_KINDS),
-    mode: fields.oneOf('mode', RULE_MODES),
+    mode,
     ...Object.fromEntries(texts),
     tags: fields.strings('tags'),
     params: fields.stringMap('params'),
     disabled: fields.boolean('disabled') ?? false,
   })
+  fields.refuseOthers()
+  return rule
 }
 
-export function parseConfigBody(body: string): RegistryConfig {
+export interface ConfigUpdate {
+  readonly config: RegistryConfig
+  /** The settings that were null. */
+  readonly clear: readonly string[]
+  /** Settings that were given the only value that they can have. */
+  readonly unchanged: Readonly<Record<string, false>>
+}
+
+export function parseConfigBody(body: string): ConfigUpdate {
   const fields = bodyFields(body, 'invalidConfig')
-  if (fields.boolean('validateFields') === true) {
-    throw fields.error('validateFields is not supported')
+  const [level, synonym] = ['compatibility', 'compatibilityLevel'].map((name) =>
+    fields.oneOf(name, COMPATIBILITY_LEVELS, 'compatibility level'),
+  )
+  if (level !== undefined && synonym !== undefined && level !== synonym) {
+    throw fields.error('compatibility and compatibilityLevel are one setting, and they differ')
   }
   const alias = fields.string('alias')
   if (alias !== undefined && alias !== '') parseSubject(alias, DEFAULT_CONTEXT)
   const config = present({
-    compatibilityLevel:
-      fields.oneOf('compatibility', COMPATIBILITY_LEVELS, 'compatibility level') ??
-      fields.oneOf('compatibilityLevel', COMPATIBILITY_LEVELS, 'compatibility level'),
+    compatibilityLevel: level ?? synonym,
     compatibilityPolicy: fields.oneOf('compatibilityPolicy', ['STRICT', 'LENIENT'] as const),
     compatibilityGroup: fields.string('compatibilityGroup'),
     alias,
     normalize: fields.boolean('normalize'),
+    validateNewSchemas: fields.boolean('validateNewSchemas'),
     defaultMetadata: metadataOf(fields, 'defaultMetadata'),
     overrideMetadata: metadataOf(fields, 'overrideMetadata'),
     defaultRuleSet: ruleSetOf(fields, 'defaultRuleSet'),
     overrideRuleSet: ruleSetOf(fields, 'overrideRuleSet'),
   })
-  if (Object.keys(config).length > 0) return bounded(config, 'The config')
+  const clear = fields
+    .nulls()
+    .map((name) => (name === 'compatibility' ? 'compatibilityLevel' : name))
+    .filter((name) => !Object.hasOwn(config, name))
+  fields.refuseOthers()
+  const absent = ABSENT_CHECKS.filter((name) => fields.raw(name) === false)
+  if (Object.keys(config).length + clear.length + absent.length > 0) {
+    const unchanged = Object.fromEntries(absent.map((name) => [name, false] as const))
+    return { config: bounded(config, 'The config'), clear, unchanged }
+  }
   throw fields.error(`set compatibility to one of ${COMPATIBILITY_LEVELS.join(', ')}`)
 }
 
 export function parseModeBody(body: string): RegistryMode {
   const fields = bodyFields(body, 'invalidMode')
   const mode = fields.oneOf('mode', REGISTRY_MODES, 'mode')
+  fields.refuseOthers()
   if (mode !== undefined) return mode
   throw fields.error(`mode must be one of ${REGISTRY_MODES.join(', ')}`)
+}
+
+export function parseImportPlanBody(body: string): ImportPlan {
+  const fields = bodyFields(body, 'unprocessable')
+  const [versions, configs] = [fields.array('versions') ?? [], fields.strings('configs') ?? []]
+  if (versions.length + configs.length > IMPORT_PLAN_ITEMS_MAX) {
+    throw fields.error(`send up to ${IMPORT_PLAN_ITEMS_MAX} versions and configs at a time`)
+  }
+  const plan = {
+    scope: parseScope(fields.string('scope') ?? '', DEFAULT_CONTEXT),
+    versions: versions.map((value) => {
+      const version = new Fields(value, 'a version', 'unprocessable')
+      return {
+        subject: parseSubject(version.string('subject') ?? '', DEFAULT_CONTEXT),
+        id: version.integer('id') ?? 0,
+        guid: version.string('guid'),
+        digest: version.string('digest') ?? '',
+        references: version.strings('references') ?? [],
+      }
+    }),
+    configs: configs.map((scope) => parseScope(scope, DEFAULT_CONTEXT)),
+  }
+  fields.refuseOthers()
+  return plan
+}
+
+export function parseReservationBody(body: string): { context: string; upTo: number } {
+  const fields = bodyFields(body, 'unprocessable')
+  const [context, upTo] = [parseContext(fields.string('context') ?? ''), fields.integer('upTo')]
+  fields.refuseOthers()
+  if (upTo === undefined || upTo < 1) throw fields.error('upTo must be a schema id')
+  return { context, upTo }
 }

@@ -3,8 +3,27 @@
 import { type DeletedFilter, LATEST_VERSION, type SchemaInput } from '../commands/commands.ts'
 import { RegistryError, schemaNotFound } from '../errors.ts'
 import { SCHEMA_ID_MAX } from '../model.ts'
-import { ANY_CONTEXT, parseScope, parseSubject, qualifySubject } from '../subjects.ts'
+import {
+  ANY_CONTEXT,
+  GLOBAL_CONTEXT,
+  GLOBAL_SCOPE,
+  joinSubject,
+  parseScope,
+  parseSubject,
+  qualifySubject,
+} from '../subjects.ts'
 import { GUID_PATTERN, parseSchemaBody } from './bodies.ts'
+
+/** Some clients add their parameters to every request, so the list is not per route. `_` is what browsers' scripts add to bypass a cache. */
+const PARAMETERS: ReadonlySet<string> = new Set(
+  `_ contextPrefix defaultToGlobal deleted deletedOnly deleted_only fetchMaxId force format key latestOnly limit normalize offset
+  permanent recursive referenceFormat reference_format subject subjectPrefix value verbose`.split(
+    /\s+/,
+  ),
+)
+
+/** Confluent's registry has these. Like it, this one returns the stored text for a format that it has never heard of. */
+const UNSUPPORTED_FORMATS = ['ignore_extensions', 'logical']
 
 export interface RestRequestParts {
   /** From the path prefix `/contexts/{context}`; otherwise the default context. */
@@ -12,6 +31,7 @@ export interface RestRequestParts {
   readonly params: ReadonlyMap<string, string>
   readonly query: URLSearchParams
   readonly body: string
+  readonly clusterId: string
   readonly schemaBytesMax: number
 }
 
@@ -26,6 +46,14 @@ export class RestRequest {
     this.query = parts.query
     this.body = parts.body
     this.#parts = parts
+    for (const [name, value] of parts.query) {
+      if (PARAMETERS.has(name) || /^(false)?$/i.test(value)) continue
+      throw new RegistryError('badRequest', `The parameter ${name.slice(0, 100)} is not supported.`)
+    }
+  }
+
+  get clusterId(): string {
+    return this.#parts.clusterId
   }
 
   param(name: string): string {
@@ -38,7 +66,8 @@ export class RestRequest {
 
   /** Without a subject in the path: the context, or the whole registry. */
   get scope(): string {
-    return parseScope(this.param('subject'), this.context)
+    const scope = parseScope(this.param('subject'), this.context)
+    return scope === joinSubject(GLOBAL_CONTEXT, '') ? GLOBAL_SCOPE : scope
   }
 
   get version(): number {
@@ -67,12 +96,23 @@ export class RestRequest {
   }
 
   get format(): string | undefined {
-    return this.query.get('format')?.toLowerCase()
+    const format = this.query.get('format')?.toLowerCase()
+    if (!UNSUPPORTED_FORMATS.includes(format ?? '')) return format
+    throw new RegistryError('badRequest', `The format ${format} is not supported.`)
   }
 
   /** Python's client sends `True`. */
   flag(name: string): boolean {
-    return this.query.get(name)?.toLowerCase() === 'true'
+    const value = this.query.get(name) ?? ''
+    if (/^(true|false)?$/i.test(value)) return value.toLowerCase() === 'true'
+    throw new RegistryError('badRequest', `The parameter ${name} must be true or false.`)
+  }
+
+  /** Whether the subjects of references are to be returned with their context. */
+  get qualifiesReferences(): boolean {
+    const value = this.query.get('referenceFormat') ?? this.query.get('reference_format') ?? ''
+    if (value === '' || value === 'qualified') return value !== ''
+    throw new RegistryError('badRequest', 'The only referenceFormat is "qualified".')
   }
 
   get deletedFilter(): DeletedFilter {

@@ -1,17 +1,25 @@
 // Confluent's REST API: each route turns a request into a command, and the result into the JSON that clients expect.
 
+import { VERSION } from '../../base/version.ts'
 import { SCHEMA_TYPES } from '../../schemas/schema.ts'
-import type {
-  ListPage,
-  SubjectListRequest,
-  RegistryCommand,
-  RegistryCommandKind,
-  RegistryResult,
+import {
+  LATEST_VERSION,
+  type ListPage,
+  type SubjectListRequest,
+  type RegistryCommand,
+  type RegistryCommandKind,
+  type RegistryResult,
 } from '../commands/commands.ts'
 import { RegistryError } from '../errors.ts'
 import type { SubjectVersion } from '../model.ts'
+import { referencedSubject } from '../state/table.ts'
 import { ANY_CONTEXT, DEFAULT_CONTEXT, parseContext, splitSubject } from '../subjects.ts'
-import { parseConfigBody, parseModeBody } from './bodies.ts'
+import {
+  parseConfigBody,
+  parseImportPlanBody,
+  parseModeBody,
+  parseReservationBody,
+} from './bodies.ts'
 import type { RestRequest } from './request.ts'
 
 export type RunRegistryCommand = <Kind extends RegistryCommandKind>(
@@ -44,14 +52,38 @@ function versionJson(one: SubjectVersion) {
   return { subject, version, id, ...contentJson(one), ts, deleted }
 }
 
-const getVersion = (request: RestRequest, run: RunRegistryCommand) => {
-  const { subject, version, format } = request
-  return run({ kind: 'version', subject, version, format, deleted: request.flag('deleted') })
+function inReferenceFormat<Version extends SubjectVersion>(
+  request: RestRequest,
+  one: Version,
+): Version {
+  if (!request.qualifiesReferences) return one
+  const references = one.references.map((reference) => ({
+    ...reference,
+    subject: referencedSubject(one.subject, reference),
+  }))
+  return { ...one, references }
 }
 
-const getById = (request: RestRequest, run: RunRegistryCommand) => {
+async function getVersion(request: RestRequest, run: RunRegistryCommand) {
+  const { subject, version, format } = request
+  const deleted = request.flag('deleted')
+  return inReferenceFormat(
+    request,
+    await run({ kind: 'version', subject, version, format, deleted }),
+  )
+}
+
+async function getById(request: RestRequest, run: RunRegistryCommand) {
+  const { schemaId, format } = request
   const withMaxId = request.flag('fetchMaxId')
-  return run({ kind: 'byId', ...request.schemaId, format: request.format, withMaxId })
+  return inReferenceFormat(request, await run({ kind: 'byId', ...schemaId, format, withMaxId }))
+}
+
+/** Only a registration gives the version -1 a meaning. */
+function queryArguments({ schemaArguments }: RestRequest): RestRequest['schemaArguments'] {
+  const { input } = schemaArguments
+  if (input.version !== LATEST_VERSION) return schemaArguments
+  return { ...schemaArguments, input: { ...input, version: undefined } }
 }
 
 const idUsage = (request: RestRequest) => ({
@@ -60,7 +92,7 @@ const idUsage = (request: RestRequest) => ({
 })
 
 async function check(request: RestRequest, run: RunRegistryCommand, version?: number) {
-  const messages = await run({ kind: 'check', ...request.schemaArguments, version })
+  const messages = await run({ kind: 'check', ...queryArguments(request), version })
   return { is_compatible: messages.length === 0, ...(request.flag('verbose') ? { messages } : {}) }
 }
 
@@ -71,6 +103,9 @@ async function list<Item>(
   fetch: (page: SubjectListRequest) => Promise<ListPage<Item>>,
   toJson: (item: Item) => unknown,
 ): Promise<unknown> {
+  if ((request.format ?? '') !== '') {
+    throw new RegistryError('badRequest', 'A list has no format; ask for each schema by its id.')
+  }
   const filter = { prefix, deleted: request.deletedFilter, latestOnly: request.flag('latestOnly') }
   let { offset, limit } = request.slice
   let page = await fetch({ ...filter, offset, limit })
@@ -96,13 +131,13 @@ const SETTINGS: Readonly<Record<string, RegistryRoute>> = {
   'GET /config': (request, run) =>
     run({ kind: 'config', scope: request.scope, inherit: inherits(request) }),
   'PUT /config': async ({ scope, body }, run) => {
-    const config = parseConfigBody(body)
+    const { config, clear, unchanged } = parseConfigBody(body)
     if ((config.alias ?? '') !== '' && splitSubject(scope).name === '') {
       throw new RegistryError('invalidConfig', 'Only a subject can have an alias.')
     }
-    await run({ kind: 'setConfig', scope, config })
+    await run({ kind: 'setConfig', scope, config, clear: clear.length === 0 ? undefined : clear })
     const { compatibilityLevel, ...others } = config
-    return { compatibility: compatibilityLevel, ...others }
+    return { compatibility: compatibilityLevel, ...others, ...unchanged }
   },
   'DELETE /config': ({ scope }, run) => run({ kind: 'deleteConfig', scope }),
   'GET /mode': async (request, run) => ({
@@ -113,7 +148,13 @@ const SETTINGS: Readonly<Record<string, RegistryRoute>> = {
     await run({ kind: 'setMode', scope: request.scope, mode, force: request.flag('force') })
     return { mode }
   },
-  'DELETE /mode': async ({ scope }, run) => ({ mode: await run({ kind: 'deleteMode', scope }) }),
+  'DELETE /mode': async (request, run) => ({
+    mode: await run({
+      kind: 'deleteMode',
+      scope: request.scope,
+      recursive: request.flag('recursive'),
+    }),
+  }),
 }
 
 /** A client whose base URL names a context takes that context's settings for the global ones, which always exist. */
@@ -123,6 +164,22 @@ const inherits = (request: RestRequest): boolean =>
 /** By method and path. Associations have no route: on a 404, serializers derive the subject from the topic's name. */
 export const REGISTRY_ROUTES: Readonly<Record<string, RegistryRoute>> = {
   'GET /': async () => ({}),
+  'GET /v1/metadata/id': async ({ clusterId }) => ({
+    scope: {
+      path: [],
+      clusters: { 'kafka-cluster': clusterId, 'schema-registry-cluster': 'schema-registry' },
+    },
+    id: '',
+  }),
+  'GET /v1/metadata/version': async () => ({ version: VERSION, commitId: 'unknown' }),
+  'POST /v1/import/check': ({ body }, run) =>
+    run({ kind: 'checkImport', ...parseImportPlanBody(body) }),
+  'PUT /v1/import/reserved-ids': async ({ body }, run) => {
+    const reservation = parseReservationBody(body)
+    await run({ kind: 'reserveIds', ...reservation })
+    return reservation
+  },
+
   'GET /schemas/types': async () => SCHEMA_TYPES.toSorted(),
   'GET /schemas': (request, run) =>
     list(
@@ -143,7 +200,8 @@ export const REGISTRY_ROUTES: Readonly<Record<string, RegistryRoute>> = {
     run({ kind: 'versionsOfId', ...idUsage(request) }),
   'GET /schemas/guids/{guid}': async ({ guid, format }, run) =>
     contentJson(await run({ kind: 'byGuid', guid, format })),
-  'GET /schemas/guids/{guid}/ids': ({ guid }, run) => run({ kind: 'idsOfGuid', guid }),
+  'GET /schemas/guids/{guid}/ids': async ({ guid, slice: { offset, limit } }, run) =>
+    (await run({ kind: 'idsOfGuid', guid })).slice(offset, offset + limit),
 
   'GET /subjects': (request, run) => {
     const prefix = request.subjectPrefix(request.context === DEFAULT_CONTEXT ? ANY_CONTEXT : '')
@@ -151,21 +209,28 @@ export const REGISTRY_ROUTES: Readonly<Record<string, RegistryRoute>> = {
   },
   'POST /subjects/{subject}': async (request, run) =>
     versionJson(
-      await run({ kind: 'lookUp', ...request.schemaArguments, deleted: request.flag('deleted') }),
+      await run({ kind: 'lookUp', ...queryArguments(request), deleted: request.flag('deleted') }),
     ),
   'DELETE /subjects/{subject}': (request, run) =>
     run({ kind: 'deleteSubject', subject: request.subject, permanent: request.flag('permanent') }),
   'GET /subjects/{subject}/metadata': async (request, run) => {
     const { subject, format, query } = request
     const values = query.getAll('value')
+    if (values.length !== query.getAll('key').length) {
+      throw new RegistryError('badRequest', 'Give one value for each key.')
+    }
     const properties = query.getAll('key').map((key, i) => [key, values[i] ?? ''] as const)
     const deleted = request.flag('deleted')
     return versionJson(await run({ kind: 'withMetadata', subject, properties, deleted, format }))
   },
   'GET /subjects/{subject}/versions': ({ subject, slice, deletedFilter: deleted }, run) =>
     run({ kind: 'versions', subject, deleted, ...slice }),
-  'POST /subjects/{subject}/versions': async (request, run) =>
-    versionJson((await run({ kind: 'register', ...request.schemaArguments })).registered),
+  'POST /subjects/{subject}/versions': async (request, run) => {
+    const force = request.flag('force')
+    return versionJson(
+      (await run({ kind: 'register', ...request.schemaArguments, force })).registered,
+    )
+  },
   'GET /subjects/{subject}/versions/{version}': async (request, run) =>
     versionJson(await getVersion(request, run)),
   'DELETE /subjects/{subject}/versions/{version}': (request, run) => {
@@ -174,8 +239,10 @@ export const REGISTRY_ROUTES: Readonly<Record<string, RegistryRoute>> = {
   },
   'GET /subjects/{subject}/versions/{version}/schema': async (request, run) =>
     new RawBody((await getVersion(request, run)).schema),
-  'GET /subjects/{subject}/versions/{version}/referencedby': ({ subject, version, slice }, run) =>
-    run({ kind: 'referrers', subject, version, ...slice }),
+  'GET /subjects/{subject}/versions/{version}/referencedby': (request, run) => {
+    const { subject, version, slice } = request
+    return run({ kind: 'referrers', subject, version, deleted: request.flag('deleted'), ...slice })
+  },
 
   'POST /compatibility/subjects/{subject}/versions': (request, run) => check(request, run),
   'POST /compatibility/subjects/{subject}/versions/{version}': (request, run) =>

@@ -15,7 +15,7 @@ export function currentIdFloors(table: RegistryTable, topicId: string, idleMs: n
   // Ids without floors were restored too: compaction moves the floors behind older schemas, and a backup may end before them.
   if (table.floors === undefined && table.highestIds.size === 0) return floors
   const leap = RESTORE_LEAP + Math.floor(Math.max(0, idleMs) / MS_PER_SKIPPED_ID)
-  const contexts = [...table.highestIds.keys()].map(
+  const contexts = [...new Set([...table.highestIds.keys(), ...Object.keys(floors.contexts)])].map(
     (context) => [context, nextSchemaId(table, floors, context) + leap] as const,
   )
   const otherContexts = floors.otherContexts + leap

@@ -1,6 +1,6 @@
 // The registry's state and its indexes. Only `apply` changes it. Schemas are kept as text, so a replay parses none.
 
-import { unreachable } from '../../base/assert.ts'
+import { assert, unreachable } from '../../base/assert.ts'
 import type { RegistryConfig, RegistryMode, SchemaReference, SubjectVersion } from '../model.ts'
 import { contextOfSubject, GLOBAL_SCOPE, joinSubject, qualifySubject } from '../subjects.ts'
 import type { IdFloors, RegistryRecord } from './records.ts'
@@ -145,8 +145,15 @@ export class RegistryTable {
     return this.#modes.get(scope)?.mode
   }
 
-  effectiveMode(scope: string): RegistryMode {
-    const modes = [scope, contextScopeOf(scope), GLOBAL_SCOPE].map((one) => this.mode(one))
+  scopesWithMode(): Iterable<string> {
+    return this.#modes.keys()
+  }
+
+  effectiveMode(
+    scope: string,
+    modeOf = (one: string): RegistryMode | undefined => this.mode(one),
+  ): RegistryMode {
+    const modes = [scope, contextScopeOf(scope), GLOBAL_SCOPE].map(modeOf)
     if (modes.includes('READONLY_OVERRIDE')) return 'READONLY_OVERRIDE'
     return modes.find((mode) => mode !== undefined) ?? 'READWRITE'
   }
@@ -226,7 +233,9 @@ function addTo<Key>(index: Map<Key, Version[]>, key: Key, version: Version): voi
 
 function removeFrom<Key>(index: Map<Key, Version[]>, key: Key, version: Version): void {
   const versions = index.get(key) ?? []
-  versions.splice(versions.indexOf(version), 1)
+  const at = versions.indexOf(version)
+  assert(at >= 0, 'every index holds a version until it is removed')
+  versions.splice(at, 1)
   if (versions.length === 0) index.delete(key)
 }
 

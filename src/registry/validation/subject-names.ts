@@ -3,7 +3,7 @@
 import type { SchemaIdQuestion } from '../commands/commands.ts'
 import type { SchemaContent } from '../model.ts'
 import type { RegistryTable } from '../state/table.ts'
-import { joinSubject } from '../subjects.ts'
+import { joinSubject, qualifySubject } from '../subjects.ts'
 
 /** Undefined: a live version of the subject has the schema. The text does not tell whether the schema exists elsewhere. */
 export function schemaIdProblem(
@@ -17,7 +17,13 @@ export function schemaIdProblem(
   const prefix = strategy === 'record' ? '' : `${topic}-`
   const [first] = versions
   const names = strategy === 'topic' ? [field] : first === undefined ? [] : recordNamesOf(first)
-  const subjects = new Set(names.map((name) => joinSubject(context, prefix + name)))
+  const subjects = new Set(
+    names.map((name) => {
+      // Serializers that register under an alias get the ids of the subject that it stands for.
+      const subject = joinSubject(context, prefix + name)
+      return qualifySubject(table.config(subject)?.alias || subject, context)
+    }),
+  )
   if (versions.some(({ subject, deleted }) => !deleted && subjects.has(subject))) return undefined
   const subject = joinSubject(context, prefix + (strategy === 'topic' ? field : '<record name>'))
   const named = 'id' in schema ? `id ${schema.id}` : `GUID ${schema.guid}`
@@ -38,10 +44,12 @@ export function recordNamesOf({ schemaType, schema }: SchemaContent): readonly s
 
 /** Stored Protobuf text is valid and has no comments. */
 function messageNamesOf(text: string): string[] {
-  const tokens = /"(?:[^"\\]|\\.)*"|^package ([\w.]+);|\bmessage (\w+) \{|[{}]/gm
+  const tokens =
+    /"(?:[^"\\]|\\.)*"|^package ([\w.]+);|\b(?:message (\w+)|group (\w+) = \d+) \{|[{}]/gm
   const names: string[] = []
   const scopes = ['']
-  for (const [token, packageName, message] of text.matchAll(tokens)) {
+  for (const [token, packageName, written, group] of text.matchAll(tokens)) {
+    const message = written ?? group
     const scope = scopes.at(-1) ?? ''
     if (packageName !== undefined) scopes[0] = `${packageName}.`
     else if (token === '{') scopes.push(scope)

@@ -1,0 +1,67 @@
+// What `chronik schema import` asks beside Confluent's API: what an import would run into, and to reserve the ids that it skips.
+
+import { AclOperation } from '../../security/rights.ts'
+import { contentDigest } from '../content.ts'
+import { nextSchemaId } from '../state/ids.ts'
+import { contextOfSubject, DEFAULT_CONTEXT, GLOBAL_SCOPE } from '../subjects.ts'
+import type { PlannedVersion, RegistryCommand, RegistryResult } from './commands.ts'
+import type { RegistryChangeContext, RegistryDecision, RegistryQueryContext } from './context.ts'
+
+/** Judges each version and config as if the command's scope were in IMPORT mode. */
+export function checkImport(
+  { table, access, configs }: RegistryQueryContext,
+  command: RegistryCommand<'checkImport'>,
+): RegistryResult<'checkImport'> {
+  const modeOf = (scope: string) =>
+    table.effectiveMode(scope, (one) => (one === command.scope ? 'IMPORT' : table.mode(one)))
+  const modeProblem = (scope: string): string =>
+    `it is in ${modeOf(scope)} mode here, by a setting that the import does not change`
+  const versionProblem = ({ subject, id, guid, digest, references }: PlannedVersion) => {
+    if (!access.allows(AclOperation.write, subject)) return 'you need the ACL Write on its subject'
+    const hidden = references.find((one) => !access.allows(AclOperation.read, one))
+    if (hidden !== undefined) return `you need the ACL Read on the subject ${hidden}`
+    if (modeOf(subject) !== 'IMPORT') return modeProblem(subject)
+    if ((table.config(subject)?.alias ?? '') !== '') return 'its subject is an alias here'
+    const context = contextOfSubject(subject)
+    const [owner] = table.withId(context, id)
+    if (owner !== undefined) {
+      return contentDigest(owner) === digest ? null : 'another schema has its id here'
+    }
+    if ((table.retiredDigest(context, id) ?? digest) !== digest) {
+      return 'its id belonged to another schema here, which was deleted permanently'
+    }
+    const holder = table.withHash(guid ?? '').find((one) => one.guid === guid)
+    const isTaken = holder !== undefined && contentDigest(holder) !== digest
+    return isTaken ? 'another schema has its GUID here' : null
+  }
+  const configProblem = (scope: string): string | null => {
+    if (scope !== GLOBAL_SCOPE && !access.allows(AclOperation.alterConfigs, scope)) {
+      return 'you need the ACL AlterConfigs on it'
+    }
+    return modeOf(scope).startsWith('READONLY') ? modeProblem(scope) : null
+  }
+  const contexts = [...table.highestIds.keys()].filter((one) => one !== DEFAULT_CONTEXT)
+  return {
+    versions: command.versions.map(versionProblem),
+    configs: command.configs.map(configProblem),
+    limits: {
+      schemaBytes: configs['chronik.schema.registry.schema.bytes.max'],
+      versions: configs['chronik.schema.registry.versions.max'],
+      freeBytes: configs['chronik.schema.registry.bytes.max'] - table.counts.bytes,
+      freeContexts: configs['chronik.schema.registry.contexts.max'] - contexts.length,
+    },
+  }
+}
+
+/** Records may carry the id of a schema that was not imported, so no new schema may get it. A later import still can. */
+export function reserveIds(
+  { table, floors, checkLimit }: RegistryChangeContext,
+  { context, upTo }: RegistryCommand<'reserveIds'>,
+): RegistryDecision<boolean> {
+  if (nextSchemaId(table, floors, context) > upTo) return { records: [], result: false }
+  const contexts = { ...floors.contexts, [context]: upTo + 1 }
+  const others = Object.keys(contexts).filter((one) => one !== DEFAULT_CONTEXT)
+  checkLimit('chronik.schema.registry.contexts.max', others.length)
+  const value = { ...floors, contexts }
+  return { records: [{ keytype: 'ID_FLOORS', key: {}, value }], result: true }
+}

@@ -1,0 +1,140 @@
+// Which stored version a client's schema is: for a look-up, and for a registration that repeats an earlier one.
+
+import { createHash } from 'node:crypto'
+import { isProtoDescriptor } from '../../schemas/schema.ts'
+import { isSameJson, isSameSchema } from '../content.ts'
+import { RegistryError } from '../errors.ts'
+import type { SchemaContent, SubjectVersion } from '../model.ts'
+import { LATEST_VERSION, type RegistryCommand, type SchemaInput } from './commands.ts'
+import { isLiveVersion, type RegistryQueryContext } from './context.ts'
+import { followsConfig, hasContractOf, isSameContract, statedVersion } from './data-contract.ts'
+import { canonicalize, schemaSourceOf, sortedByName } from './schemas.ts'
+
+interface Search {
+  readonly subject: string
+  readonly input: SchemaInput
+  readonly schema: SchemaContent
+  /** Oldest first. */
+  readonly candidates: readonly SubjectVersion[]
+  readonly ignoresSpelling: boolean
+}
+
+/** Neither a version's text nor that of its references ever changes, so each is parsed once for all searches. */
+const comparableDigests = new WeakMap<SchemaContent, string>()
+
+/**
+ * Spelling is ignored if the input is to be normalized, or is the Protobuf schema of generated code, which does not record how names
+ * and maps were written. A live version wins over a soft-deleted one. Throws RegistryError.
+ */
+export async function lookUpVersion(
+  context: RegistryQueryContext,
+  command: RegistryCommand<'lookUp'>,
+): Promise<SubjectVersion | undefined> {
+  const { table } = context
+  const { subject, input } = command
+  const schema = await canonicalize(context, { ...command, lenient: true })
+  const isGenerated =
+    input.schemaType === 'PROTOBUF' &&
+    (isProtoDescriptor(input.schema) || input.schema.includes('map_entry'))
+  const ignoresSpelling =
+    command.normalize || table.effectiveConfig(subject).normalize === true || isGenerated
+  for (const deleted of command.deleted ? [false, true] : [false]) {
+    const candidates = table
+      .versions(subject)
+      .filter((one) => one.deleted === deleted && hasNumberOf(input, one))
+    const found = await search(context, { subject, input, schema, candidates, ignoresSpelling })
+    if (found !== undefined) return found
+  }
+  return undefined
+}
+
+/** The live version that makes the registration of `schema` unnecessary. Throws RegistryError. */
+export async function repeatedVersion(
+  context: RegistryQueryContext,
+  { subject, input }: RegistryCommand<'register'>,
+  schema: SchemaContent,
+): Promise<SubjectVersion | undefined> {
+  const { table } = context
+  const config = table.effectiveConfig(subject)
+  const live = table.versions(subject).filter(isLiveVersion)
+  const among = (candidates: readonly SubjectVersion[]) =>
+    search(context, { subject, input, schema, candidates, ignoresSpelling: false }, (one) =>
+      followsConfig(config, one),
+    )
+  const eligible = input.version === LATEST_VERSION ? live.slice(-1) : live
+  const found = await among(eligible.filter((one) => hasNumberOf(input, one)))
+  // Metadata that was copied from another version states that version. The first registration corrected it.
+  const stated = Number(statedVersion(input))
+  const next = (table.versions(subject).at(-1)?.version ?? 0) + 1
+  if (found !== undefined || !(stated > 0) || stated === next) return found
+  return among(live.slice(-1).filter((one) => hasNumberOf({ version: input.version }, one)))
+}
+
+function hasNumberOf(
+  input: Pick<SchemaInput, 'version' | 'metadata'>,
+  one: SubjectVersion,
+): boolean {
+  const { version = LATEST_VERSION } = input
+  const stated = statedVersion(input)
+  return (
+    (version === LATEST_VERSION || version === one.version) &&
+    (stated === undefined || stated === (statedVersion(one) ?? String(one.version)))
+  )
+}
+
+async function search(
+  context: RegistryQueryContext,
+  request: Search,
+  isEligible: (version: SubjectVersion) => boolean = () => true,
+): Promise<SubjectVersion | undefined> {
+  const { subject, schema, candidates } = request
+  const hasContract = hasContractOf(context.table, request)
+  const fits = (one: SubjectVersion): boolean => hasContract(one) && isEligible(one)
+  const exact = candidates.filter((one) => isSameSchema(one, schema) && fits(one))
+  const newest = exact.at(-1)
+  // A copy that differs only by stating its version does not take the original's place.
+  const isOriginal = (one: SubjectVersion): boolean =>
+    statedVersion(one) === undefined && isSameContract(one, newest ?? one)
+  if (newest !== undefined) return exact.findLast(isOriginal) ?? newest
+  const alike = candidates.filter((one) => maySpellSameSchema(request, one) && fits(one))
+  const wanted = alike.length === 0 ? undefined : await comparableDigest(context, subject, schema)
+  if (wanted === undefined) return undefined
+  for (const one of alike.toReversed()) {
+    // It may have been deleted, with its references, while another was being parsed.
+    const isUnchanged = (): boolean =>
+      context.table.version(subject, one.version)?.deleted === one.deleted
+    if (!isUnchanged()) continue
+    if ((await comparableDigest(context, subject, one)) === wanted && isUnchanged()) return one
+  }
+  return undefined
+}
+
+function maySpellSameSchema({ schema, ignoresSpelling }: Search, one: SubjectVersion): boolean {
+  if (one.schemaType !== schema.schemaType) return false
+  if (schema.references.length > 0 || one.references.length === 0) {
+    return (
+      ignoresSpelling && isSameJson(sortedByName(one.references), sortedByName(schema.references))
+    )
+  }
+  // A generated Avro class has its references inlined, and Protobuf's built-in imports need none.
+  if (schema.schemaType === 'AVRO') return true
+  return schema.schemaType === 'PROTOBUF' && (ignoresSpelling || one.schema === schema.schema)
+}
+
+/** Undefined if the schema exceeds a limit once its references are inlined. No client's text can equal it then. */
+async function comparableDigest(
+  { table, formats }: RegistryQueryContext,
+  subject: string,
+  content: SchemaContent,
+): Promise<string | undefined> {
+  const known = comparableDigests.get(content)
+  if (known !== undefined) return known
+  const result = await formats.render(schemaSourceOf(table, subject, content), 'comparable')
+  if (!result.ok && result.problem.kind === 'busy') {
+    throw new RegistryError('unavailable', result.problem.message)
+  }
+  if (!result.ok) return undefined
+  const digest = createHash('sha256').update(result.value).digest('base64')
+  comparableDigests.set(content, digest)
+  return digest
+}

@@ -1,0 +1,60 @@
+// Keeps options of `Level.REGISTRY_OPTIONS` from a leader of an older version, which would ignore them and report success.
+
+import { Level, LEVEL_FEATURE } from '../../base/format-level.ts'
+import type { RegistryCluster } from '../cluster.ts'
+import { LATEST_VERSION, type RegistryCommand } from '../commands/commands.ts'
+import { RegistryError } from '../errors.ts'
+import { SCHEMA_ID_MAX } from '../model.ts'
+import type { RunRegistryCommand } from './routes.ts'
+
+function newOptionOf(command: RegistryCommand): string | undefined {
+  switch (command.kind) {
+    case 'register':
+      if (command.force === true) return 'force=true'
+      return command.input.version === LATEST_VERSION ? 'The version -1' : undefined
+    case 'referrers':
+      return command.deleted === true ? 'deleted=true' : undefined
+    case 'deleteMode':
+      return command.recursive === true ? 'recursive=true' : undefined
+    case 'setConfig':
+      if (command.clear !== undefined) return 'Clearing a setting with null'
+      return command.config.validateNewSchemas === false ? 'validateNewSchemas' : undefined
+    case 'checkImport':
+    case 'reserveIds':
+      return 'This path'
+    default:
+      return undefined
+  }
+}
+
+/** Throws RegistryError. */
+export async function runAtFeatureLevel(
+  cluster: RegistryCluster,
+  run: RunRegistryCommand,
+  command: RegistryCommand,
+): Promise<unknown> {
+  const option = newOptionOf(command)
+  const isActive = (): boolean => cluster.level() >= Level.REGISTRY_OPTIONS
+  if (option === undefined || isActive() || ((await cluster.caughtUp()) && isActive())) {
+    return run(command)
+  }
+  // Some clients always send the version -1. It makes no difference unless an earlier version has the schema.
+  if (command.kind === 'register' && command.force !== true) {
+    const result = await run({ ...command, input: { ...command.input, version: undefined } })
+    const { subject, version } = result.registered
+    if (result.isNew || command.input.id !== undefined) return result
+    const versions = await run({
+      kind: 'versions',
+      subject,
+      deleted: 'without',
+      offset: 0,
+      limit: SCHEMA_ID_MAX,
+    })
+    if (versions.at(-1) === version) return result
+  }
+  throw new RegistryError(
+    // To an importer, such a cluster looks like one of an older version.
+    command.kind === 'checkImport' || command.kind === 'reserveIds' ? 'notFound' : 'notPermitted',
+    `${option} needs ${LEVEL_FEATURE} ${Level.REGISTRY_OPTIONS}: run "chronik cluster upgrade".`,
+  )
+}
