@@ -55,7 +55,7 @@ export function schemaCharacters({ text, references }: SchemaSource): number {
   return references.reduce((sum, reference) => sum + reference.text.length, text.length)
 }
 
-function exceededSchemaLimit({ text, references }: SchemaSource): string | undefined {
+export function exceededSchemaLimit({ text, references }: SchemaSource): string | undefined {
   const { textBytesMax, referencesMax, closureBytesMax } = SCHEMA_LIMITS
   const bytes = Buffer.byteLength(text)
   if (bytes > textBytesMax) return `the schema has ${bytes} bytes; the limit is ${textBytesMax}`

@@ -244,6 +244,7 @@ async function deletePermanently(
 interface ImportGiven extends Given, ForeignRegistry {
   readonly context?: string
   readonly dryRun?: boolean
+  readonly partial?: boolean
   readonly keepImportMode?: boolean
 }
 
@@ -256,7 +257,8 @@ function importFrom(getWorld: () => SchemaWorld): Command {
     .option('--from-ca <path>', 'PEM file with the CAs to trust there')
     .option('--context <name>', 'import into this context, which has ids of its own')
     .option('--keep-import-mode', 'refuse new schemas here until an import without this option')
-    .option('--dry-run', 'check for conflicts and count, but change nothing')
+    .option('--partial', 'import the rest if some versions or settings cannot be imported')
+    .option('--dry-run', 'make all checks and count, but change nothing')
     .action(async (given: ImportGiven) => {
       const world = getWorld()
       const context = given.context?.replace(/^\./, '')
@@ -266,19 +268,27 @@ function importFrom(getWorld: () => SchemaWorld): Command {
       const source = await RegistryClient.foreign(world, given)
       const target = await RegistryClient.open(world, given)
       const dryRun = given.dryRun === true
+      const skipped: string[] = []
+      const onSkipped = (_: string, reason: string): void => {
+        skipped.push(reason)
+        world.say(`${dryRun ? 'would skip' : 'skipped'} ${reason}`)
+      }
       const result = await importRegistry(
         { source, target },
         {
           contextPrefix: context === undefined ? '' : `:.${context}:`,
           dryRun,
           keepImportMode: given.keepImportMode === true,
+          onSkipped: given.partial === true ? onSkipped : undefined,
           onProgress: (done, total) => world.progress?.(`${done} of ${total} versions`),
         },
       )
-      if (given.json === true) return printJson(world, { ...result, dryRun })
+      if (given.json === true) return printJson(world, { ...result, skipped, dryRun })
+      for (const line of result.notCopied) world.say(`not copied: ${line}`)
       world.say(
         `${dryRun ? 'would import' : 'imported'} ${plural(result.imported, 'version')} and ${plural(result.configs, 'config')} ` +
-          `of ${plural(result.subjects, 'subject')}; ${result.alreadyPresent} already here`,
+          `of ${plural(result.subjects, 'subject')}; ${result.alreadyPresent} already here` +
+          (skipped.length === 0 ? '' : `; ${skipped.length} skipped`),
       )
     })
 }

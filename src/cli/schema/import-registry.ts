@@ -1,15 +1,19 @@
 // Copies another registry's schemas with their ids and version numbers, and its configs. It deletes nothing and can be repeated.
 
-import { isDeepStrictEqual } from 'node:util'
 import { Failure } from '../../base/failure.ts'
+import { contextOfSubject } from '../../registry/subjects.ts'
 import { plural } from '../amounts.ts'
 import {
-  type RegistryClient,
-  RegistryRefusal,
-  subjectSegment,
-  type VersionJson,
-} from './registry-client.ts'
+  planImport,
+  type PlannedImport,
+  type Skipped,
+  skippedReference,
+  skippedVersion,
+  versionKey,
+} from './import-plan.ts'
+import { type RegistryClient, RegistryRefusal, subjectSegment } from './registry-client.ts'
 import {
+  configName,
   configPath,
   contextPrefixOf,
   readContents,
@@ -22,8 +26,13 @@ export interface ImportOptions {
   readonly dryRun: boolean
   readonly keepImportMode: boolean
   readonly onProgress: (done: number, total: number) => void
+  /**
+   * Hears of each version or setting that cannot be imported, and the rest is imported. Without it, any such item fails the import
+   * before it changes anything. `reason` names the item; the subject of the global config is ''.
+   */
+  readonly onSkipped?: ((subject: string, reason: string) => void) | undefined
   readonly conflictAdvice?: string
-  /** Runs when no conflict was found, before anything changes. */
+  /** Runs after the checks, before anything changes. */
   readonly beforeChange?: () => Promise<void>
 }
 
@@ -32,158 +41,196 @@ export interface ImportResult {
   readonly imported: number
   readonly alreadyPresent: number
   readonly configs: number
+  /** One line for each version that is here, but soft-deleted on one side only. */
+  readonly notCopied: readonly string[]
 }
 
-const CONFLICTS_SHOWN_MAX = 10
-
-const versionKey = ({ subject, version }: Pick<VersionJson, 'subject' | 'version'>): string =>
-  `${version} ${subject}`
-const idKey = ({ subject, id }: VersionJson): string => `${id} ${contextPrefixOf(subject)}`
-const nameOf = ({ subject, version, id }: VersionJson): string =>
-  `${subject} version ${version} (id ${id})`
-
 export async function importRegistry(
-  { source, target }: { readonly source: RegistryClient; readonly target: RegistryClient },
+  registries: { readonly source: RegistryClient; readonly target: RegistryClient },
   options: ImportOptions,
 ): Promise<ImportResult> {
-  const { contextPrefix } = options
-  const { versions: present, configs: presentConfigs } = await readContents(target)
-  const { versions, configs } = intoContext(await readContents(source), contextPrefix)
-  await requireNoConflict(target, { versions, present }, options.conflictAdvice)
-  const known = new Set(present.map(versionKey))
-  const missing = referencesFirst(versions).filter((one) => !known.has(versionKey(one)))
+  const { target } = registries
+  const { contextPrefix, onSkipped } = options
+  const present = await readContents(target)
+  const source = intoContext(await readContents(registries.source), contextPrefix)
+  const plan = await planImport(target, { source, present }, contextPrefix)
+  const mode = await ImportMode.read(target, contextPrefix)
+  if (plan.skipped.length > 0 && onSkipped === undefined) throw refusal(plan, mode, options)
+  for (const { subject, reason } of plan.skipped) onSkipped?.(subject, reason)
   const result = {
-    subjects: new Set(versions.map(({ subject }) => subject)).size,
-    imported: missing.length,
-    alreadyPresent: versions.length - missing.length,
-    configs: configs.size,
+    subjects: new Set(source.versions.map(({ subject }) => subject)).size,
+    imported: plan.versions.length,
+    alreadyPresent: plan.alreadyPresent,
+    configs: source.configs.size,
+    notCopied: plan.notCopied,
   }
   if (options.dryRun) return result
   await options.beforeChange?.()
 
   // In IMPORT mode no client can take an id that is yet to be imported.
-  const modePath = contextPrefix === '' ? '/mode' : `/mode/${subjectSegment(contextPrefix)}`
-  const { mode } = await target.get<{ mode: string }>(`${modePath}?defaultToGlobal=true`)
-  if (mode !== 'IMPORT' || contextPrefix !== '')
-    await target.send('PUT', `${modePath}?force=true`, { mode: 'IMPORT' })
-  for (const [i, one] of missing.entries()) {
-    const path = `/subjects/${subjectSegment(one.subject)}/versions`
-    await importStep(nameOf(one), target.send('POST', path, one))
-    options.onProgress(i + 1, missing.length)
-  }
-  for (const [scope, config] of configs) {
-    const here = presentConfigs.get(scope)
-    if (isDeepStrictEqual(here, { ...here, ...config })) continue
-    const what = scope === '' ? 'the global config' : `the config of ${scope}`
-    await importStep(what, target.send('PUT', configPath(scope), config))
-  }
-  if (!options.keepImportMode) {
-    await target.send('PUT', modePath, { mode: mode === 'IMPORT' ? 'READWRITE' : mode })
-  }
-  return result
-}
-
-async function importStep(what: string, sent: Promise<unknown>): Promise<void> {
+  await mode.enter()
+  const refused: Skipped[] = []
   try {
-    await sent
+    await sendPlan(target, plan, refused, options)
+    await reserveSkippedIds(target, [...plan.skipped, ...refused], refused)
+    if (!options.keepImportMode) await mode.leave()
   } catch (error) {
     if (!(error instanceof Failure)) throw error
-    throw new Failure(
-      `could not import ${what}: ${error.message}\n` +
-        'The registry stays in IMPORT mode and refuses new schemas. Repeat this command to finish the import.',
-      { cause: error },
-    )
+    const advice =
+      'The registry stays in IMPORT mode and refuses new schemas. Repeat this command to finish the import.'
+    const lines = [`the import was interrupted: ${error.message}`, ...linesOf(refused), advice]
+    throw new Failure(lines.join('\n'), { cause: error })
+  }
+  if (refused.length > 0 && onSkipped === undefined) {
+    const head = `the registry refused ${plural(refused.length, 'item')}; the rest was imported`
+    throw new Failure([head, ...linesOf(refused)].join('\n'))
+  }
+  for (const { subject, reason } of refused) onSkipped?.(subject, reason)
+  return { ...result, imported: result.imported - refused.filter(({ id }) => id).length }
+}
+
+const linesOf = (skipped: readonly Skipped[]): string[] =>
+  skipped.map(({ reason }) => `  ${reason}`)
+
+function refusal({ skipped }: PlannedImport, mode: ImportMode, options: ImportOptions): Failure {
+  const { conflictAdvice = 'Import into a context of its own with --context NAME.' } = options
+  return new Failure(
+    [
+      `nothing was imported: ${plural(skipped.length, 'item')} of the source cannot be imported`,
+      ...linesOf(skipped),
+      skipped.some(({ isConflict }) => isConflict) ? conflictAdvice : '',
+      'Correct these items, or import the rest with --partial.',
+      mode.wasOn
+        ? 'The registry is still in IMPORT mode, which the next finished import ends.'
+        : '',
+    ]
+      .filter((line) => line !== '')
+      .join('\n'),
+  )
+}
+
+/** What the plan could not foresee, such as a concurrent change, is added to `refused` and stops nothing else. */
+async function sendPlan(
+  target: RegistryClient,
+  { versions, configs }: PlannedImport,
+  refused: Skipped[],
+  { onProgress }: ImportOptions,
+): Promise<void> {
+  const failed = new Set<string>()
+  for (const [i, one] of versions.entries()) {
+    const path = `/subjects/${subjectSegment(one.subject)}/versions`
+    const problem =
+      skippedReference(one, failed) ?? (await refusalOf(target.send('POST', path, one)))?.message
+    if (problem !== undefined) {
+      failed.add(versionKey(one))
+      refused.push(skippedVersion(one, problem))
+    }
+    onProgress(i + 1, versions.length)
+  }
+  for (const [subject, config] of configs) {
+    const error = await refusalOf(target.send('PUT', configPath(subject), config))
+    if (error) refused.push({ subject, reason: `${configName(subject)}: ${error.message}` })
+  }
+}
+
+/** Records may carry a skipped id, and would be decoded with whichever schema got it here. */
+async function reserveSkippedIds(
+  target: RegistryClient,
+  skipped: readonly Skipped[],
+  refused: Skipped[],
+): Promise<void> {
+  const highest = new Map<string, { readonly subject: string; readonly upTo: number }>()
+  for (const { subject, id = 0 } of skipped) {
+    const context = contextOfSubject(subject)
+    if (id > (highest.get(context)?.upTo ?? 0)) highest.set(context, { subject, upTo: id })
+  }
+  for (const [context, { subject, upTo }] of highest) {
+    const error = await refusalOf(target.send('PUT', '/v1/import/reserved-ids', { context, upTo }))
+    if (error === undefined) continue
+    const reason = `the skipped ids up to ${upTo} are not reserved, so new schemas may get them: ${error.message}`
+    refused.push({ subject, reason })
+  }
+}
+
+async function refusalOf(sent: Promise<unknown>): Promise<RegistryRefusal | undefined> {
+  try {
+    await sent
+    return undefined
+  } catch (error) {
+    if (error instanceof RegistryRefusal) return error
+    throw error
+  }
+}
+
+/** The mode of the registry or of one context, and the one that it returns to. */
+class ImportMode {
+  readonly #target: RegistryClient
+  readonly #path: string
+  /** Undefined: the context has no mode of its own. */
+  readonly #before: string | undefined
+  readonly #inherited: string | undefined
+
+  private constructor(target: RegistryClient, path: string, before?: string, inherited?: string) {
+    this.#target = target
+    this.#path = path
+    this.#before = before
+    this.#inherited = inherited
+  }
+
+  static async read(target: RegistryClient, contextPrefix: string): Promise<ImportMode> {
+    const global = await target.get<{ mode: string }>('/mode')
+    if (contextPrefix === '') return new ImportMode(target, '/mode', global.mode)
+    const path = `/mode/${subjectSegment(contextPrefix)}`
+    const own = await target.find<{ mode: string }>(path)
+    return new ImportMode(target, path, own?.mode, global.mode)
+  }
+
+  get wasOn(): boolean {
+    return this.#before === 'IMPORT'
+  }
+
+  async enter(): Promise<void> {
+    if (!this.wasOn) await this.#target.send('PUT', `${this.#path}?force=true`, { mode: 'IMPORT' })
+  }
+
+  async leave(): Promise<void> {
+    const own = this.wasOn ? undefined : this.#before
+    if (own !== undefined || this.#inherited === undefined || this.#inherited === 'IMPORT') {
+      await this.#target.send('PUT', this.#path, { mode: own ?? 'READWRITE' })
+      return
+    }
+    // A mode of its own would shield the context from the registry's.
+    const error = await refusalOf(this.#target.send('DELETE', this.#path))
+    if (error !== undefined && error.status !== 404) throw error
   }
 }
 
 function intoContext(contents: RegistryContents, prefix: string): RegistryContents {
   if (prefix === '') return contents
-  const other = contents.versions.find(({ subject }) => contextPrefixOf(subject) !== '')
+  const { versions, unreadable, configs } = contents
+  const other = [...versions, ...unreadable].find(({ subject }) => contextPrefixOf(subject) !== '')
   if (other !== undefined) {
     throw new Failure(
       `the source has contexts of its own (${other.subject}); import it without --context`,
     )
   }
+  // `:.:name` means the source's default context, which becomes this one.
+  const moved = (subject: string): string => subject.replace(/^:\.:/, '')
+  const scoped = [...configs].filter(([scope]) => contextPrefixOf(scope) === '')
+  const emptyContexts = [...configs.keys()].filter((scope) => contextPrefixOf(scope) !== '')
   return {
-    versions: contents.versions.map((one) => ({ ...one, subject: prefix + one.subject })),
-    configs: new Map([...contents.configs].map(([scope, config]) => [prefix + scope, config])),
+    versions: versions.map((one) => ({
+      ...one,
+      subject: prefix + one.subject,
+      references: (one.references ?? []).map((each) => ({ ...each, subject: moved(each.subject) })),
+    })),
+    configs: new Map(scoped.map(([scope, config]) => [prefix + scope, config])),
+    unreadable: [
+      ...unreadable.map((one) => ({ ...one, subject: prefix + one.subject })),
+      ...emptyContexts.map((subject) => ({
+        subject,
+        reason: `${configName(subject)}: a context cannot be imported into another one`,
+      })),
+    ],
   }
-}
-
-/** Finds what the registry would refuse halfway: a version or an id that stands for another schema here. */
-async function requireNoConflict(
-  target: RegistryClient,
-  { versions, present }: Record<'versions' | 'present', readonly VersionJson[]>,
-  advice = 'Import into a context of its own with --context NAME.',
-): Promise<void> {
-  const byVersion = new Map(present.map((one) => [versionKey(one), one]))
-  const byId = new Map(present.map((one) => [idKey(one), one]))
-  const conflicts: string[] = []
-  for (const one of versions) {
-    const here = byVersion.get(versionKey(one)) ?? byId.get(idKey(one))
-    if (here === undefined || (here.id === one.id && (await isSameSchema(target, one, here))))
-      continue
-    conflicts.push(`  ${nameOf(one)} conflicts with ${nameOf(here)} here`)
-  }
-  if (conflicts.length === 0) return
-  throw new Failure(
-    [
-      `nothing was imported: ${plural(conflicts.length, 'version')} of the source would change what an id or a version means here`,
-      ...conflicts.slice(0, CONFLICTS_SHOWN_MAX),
-      advice,
-    ].join('\n'),
-  )
-}
-
-/** Registries format the same schema differently, so the target compares where the texts differ. */
-async function isSameSchema(
-  target: RegistryClient,
-  { schema, schemaType, references }: VersionJson,
-  here: VersionJson,
-): Promise<boolean> {
-  const referencesText = (list: VersionJson['references'] = []): string =>
-    JSON.stringify(list.map(({ name, subject, version }) => [name, subject, version]))
-  const isSameType = (schemaType ?? 'AVRO') === (here.schemaType ?? 'AVRO')
-  if (
-    isSameType &&
-    schema === here.schema &&
-    referencesText(references) === referencesText(here.references)
-  ) {
-    return true
-  }
-  try {
-    const path = `/subjects/${subjectSegment(here.subject)}?deleted=true`
-    const { metadata, ruleSet } = here
-    const found = await target.send<VersionJson>('POST', path, {
-      schema,
-      schemaType,
-      references,
-      metadata,
-      ruleSet,
-    })
-    return found.id === here.id
-  } catch (error) {
-    if (error instanceof RegistryRefusal && [404, 422].includes(error.status)) return false
-    throw error
-  }
-}
-
-/** By id, except that every version comes after those that it references. */
-function referencesFirst(versions: readonly VersionJson[]): VersionJson[] {
-  const unplaced = new Map(versions.map((one) => [versionKey(one), one]))
-  const ordered: VersionJson[] = []
-  const place = (key: string): void => {
-    const one = unplaced.get(key)
-    if (one === undefined) return
-    unplaced.delete(key)
-    for (const { subject, version } of one.references ?? []) {
-      const context = subject.startsWith(':.') ? '' : contextPrefixOf(one.subject)
-      place(versionKey({ subject: context + subject.replace(/^:\.:/, ''), version }))
-    }
-    ordered.push(one)
-  }
-  for (const one of versions.toSorted((a, b) => a.id - b.id || a.version - b.version)) {
-    place(versionKey(one))
-  }
-  return ordered
 }

@@ -3,6 +3,7 @@
 import { Failure, usage } from '../../base/failure.ts'
 import type { Address } from '../../base/given-values.ts'
 import { hostPort } from '../../base/hosts.ts'
+import { Backoff, type ClientEnv } from '../../client/client-env.ts'
 import { NetError } from '../../env/network.ts'
 import type { HttpAnswer, HttpCall } from '../../env/node/http-client.ts'
 import type { ConnectTls } from '../../env/tls.ts'
@@ -48,6 +49,9 @@ export class RegistryRefusal extends Failure {
   }
 }
 
+/** A response that is not of Confluent's API. */
+export class NotARegistry extends Failure {}
+
 /** How to reach a registry of another cluster or vendor. */
 export interface ForeignRegistry {
   readonly from: string
@@ -65,17 +69,38 @@ interface Endpoint extends HttpTarget {
 const FOREIGN_TIMEOUT_MS = 60_000
 /** Longer than the registry may take to check a schema. */
 const CHANGE_TIMEOUT_MS_MIN = 30_000
+/** How long one request is repeated while the registry has no leader, or does not answer any more. */
+const PATIENCE_MS = 60_000
+/** Confluent's codes for a store that failed or timed out, and for an unreachable or unknown leader. */
+const PASSING_CODES: readonly number[] = [50001, 50002, 50003, 50004]
+/** Also from a proxy before the registry. */
+const PASSING_STATUSES: readonly number[] = [429, 502, 503, 504]
+/** The registry changed nothing: it has no leader, is busy, or is starting. */
+const UNCHANGED_CODES: readonly number[] = [50004, 50301, 503, 429]
+
+const isPassing = (error: NetError | RegistryRefusal): boolean =>
+  error instanceof RegistryRefusal &&
+  (PASSING_CODES.includes(error.errorCode) || PASSING_STATUSES.includes(error.status))
+
+const changedNothing = (error: NetError | RegistryRefusal): boolean =>
+  error instanceof NetError
+    ? error.code === 'ECONNREFUSED'
+    : UNCHANGED_CODES.includes(error.errorCode)
 
 /** A subject as one segment of a path. */
 export const subjectSegment = (subject: string): string => encodeURIComponent(subject)
 
 export class RegistryClient {
   readonly #callHttp: AdminWorld['callHttp']
+  readonly #env: ClientEnv
   readonly #endpoint: Endpoint
   /** The one that answered last comes first. */
   #addresses: readonly Address[]
+  /** Until then, a refused connection means a wrong address rather than a restart. */
+  #hasAnswered = false
 
-  private constructor({ callHttp }: AdminWorld, endpoint: Endpoint) {
+  private constructor({ callHttp, env }: AdminWorld, endpoint: Endpoint) {
+    this.#env = env
     this.#callHttp = callHttp
     this.#endpoint = endpoint
     this.#addresses = endpoint.addresses
@@ -156,6 +181,10 @@ export class RegistryClient {
     })
   }
 
+  get timers(): ClientEnv['timers'] {
+    return this.#env.timers
+  }
+
   /** Fails with RegistryRefusal, or with Failure if no registry answers. So do the other methods. */
   get<T>(path: string): Promise<T> {
     return this.send<T>('GET', path)
@@ -175,34 +204,65 @@ export class RegistryClient {
     return this.get(`/subjects/${subjectSegment(subject)}/versions/${version}${query}`)
   }
 
-  /** Tries the next node where one is unavailable. A deletion of unknown outcome is not sent again. */
+  /** Tries the next node where one is unavailable, and waits out an election. A deletion of unknown outcome is not sent again. */
   async send<T>(method: HttpCall['method'], path: string, body?: unknown): Promise<T> {
-    const { entry, basePath, hints } = this.#endpoint
+    const { entry, hints } = this.#endpoint
+    const backoff = new Backoff(this.#env, { firstMs: 100, maxMs: 2000 })
+    let deadlineMs: number | undefined
+    for (;;) {
+      const problems: string[] = []
+      let mayPass = false
+      for (const address of this.#addresses) {
+        try {
+          return (await this.#sendTo(address, { method, path, body })) as T
+        } catch (error) {
+          const isUnavailable =
+            error instanceof RegistryRefusal && (error.status >= 500 || isPassing(error))
+          if (!isUnavailable && !(error instanceof NetError)) throw error
+          const hint =
+            entry.tls === undefined ? '' : encryptionHint(error.message, hints.truststore)
+          problems.push(`${hostPort(address)}: ${error.message}${hint}`)
+          mayPass ||= isPassing(error) || (error instanceof NetError && this.#hasAnswered)
+          // Deleting a mode twice does no harm, but "latest" is another version the second time.
+          if (method === 'DELETE' && !path.startsWith('/mode') && !changedNothing(error)) {
+            throw new Failure(`${problems.join('; ')}; the deletion may or may not have happened`)
+          }
+        }
+      }
+      const nowMs = this.#env.clock.monotonicMs()
+      deadlineMs ??= nowMs + PATIENCE_MS
+      if (!mayPass || nowMs >= deadlineMs) {
+        throw new Failure(
+          `no schema registry is available (${problems.join('; ')}); ${hints.address}`,
+        )
+      }
+      await backoff.wait()
+    }
+  }
+
+  async #sendTo(
+    address: Address,
+    call: Pick<HttpCall, 'method' | 'path' | 'body'>,
+  ): Promise<unknown> {
+    const { entry, basePath } = this.#endpoint
     const { tls, headers = {} } = entry
     const timeoutMs = Math.max(
       this.#endpoint.timeoutMs,
-      method === 'GET' ? 0 : CHANGE_TIMEOUT_MS_MIN,
+      call.method === 'GET' ? 0 : CHANGE_TIMEOUT_MS_MIN,
     )
-    const problems: string[] = []
-    for (const address of this.#addresses) {
-      entry.check(address)
-      try {
-        const call = { method, path: basePath + path, body, tls, headers, timeoutMs }
-        const value = this.#valueOf(await this.#callHttp(address, call), address)
-        this.#addresses = [address, ...this.#addresses.filter((other) => other !== address)]
-        return value as T
-      } catch (error) {
-        const isUnavailable = error instanceof RegistryRefusal && error.status >= 500
-        if (!isUnavailable && !(error instanceof NetError)) throw error
-        const hint = tls === undefined ? '' : encryptionHint(error.message, hints.truststore)
-        problems.push(`${hostPort(address)}: ${error.message}${hint}`)
-        const wasNotSent = error instanceof NetError && error.code === 'ECONNREFUSED'
-        if (method === 'DELETE' && !wasNotSent) {
-          throw new Failure(`${problems.join('; ')}; the deletion may or may not have happened`)
-        }
-      }
-    }
-    throw new Failure(`no schema registry is available (${problems.join('; ')}); ${hints.address}`)
+    entry.check(address)
+    const path = basePath + call.path
+    const answer = await this.#callHttp(address, {
+      ...call,
+      path,
+      tls,
+      headers,
+      timeoutMs,
+    })
+    this.#hasAnswered = true
+    const value = this.#valueOf(answer, address)
+    this.#addresses = [address, ...this.#addresses.filter((other) => other !== address)]
+    return value
   }
 
   #valueOf({ status, body }: HttpAnswer, address: Address): unknown {
@@ -216,9 +276,13 @@ export class RegistryClient {
     if (typeof code === 'number' && typeof message === 'string') {
       throw new RegistryRefusal(status, code, message)
     }
+    if (PASSING_STATUSES.includes(status))
+      throw new RegistryRefusal(status, 0, `HTTP status ${status}`)
     const at = hostPort(address)
     if (status === 401 || status === 403) throw new Failure(`${at} refused the credentials`)
-    throw new Failure(`${at} is not a schema registry (HTTP status ${status}); ${hints.address}`)
+    throw new NotARegistry(
+      `${at} is not a schema registry (HTTP status ${status}); ${hints.address}`,
+    )
   }
 }
 

@@ -1,13 +1,21 @@
 // Reads everything that a registry holds, through requests that Confluent's registry, Karapace, Redpanda and Chronik all answer.
 
 import { Failure } from '../../base/failure.ts'
-import { type RegistryClient, subjectSegment, type VersionJson } from './registry-client.ts'
+import {
+  NotARegistry,
+  type RegistryClient,
+  RegistryRefusal,
+  subjectSegment,
+  type VersionJson,
+} from './registry-client.ts'
 
 export interface RegistryContents {
   /** Soft-deleted ones too. */
   readonly versions: readonly VersionJson[]
   /** By subject or by `:.context:`; the global config is under ''. */
   readonly configs: ReadonlyMap<string, object>
+  /** What the registry listed but did not return. Each reason names its item. */
+  readonly unreadable: readonly { readonly subject: string; readonly reason: string }[]
 }
 
 const SUBJECTS_AT_ONCE = 8
@@ -18,42 +26,110 @@ export const contextPrefixOf = (subject: string): string => /^:\.[^:]+:/.exec(su
 export const configPath = (scope: string): string =>
   scope === '' ? '/config' : `/config/${subjectSegment(scope)}`
 
+export const configName = (scope: string): string =>
+  scope === '' ? 'the global config' : `the config of ${scope}`
+
 export async function readContents(registry: RegistryClient): Promise<RegistryContents> {
   const subjects = await registry.get<unknown>('/subjects?deleted=true')
   if (!Array.isArray(subjects) || !subjects.every((one) => typeof one === 'string')) {
     throw new Failure('the response to GET /subjects is not a list of subjects; check the URL')
   }
-  const versions: VersionJson[] = []
-  const configs = new Map<string, object>()
-  const readConfig = async (scope: string): Promise<void> => {
-    const config = await registry.find<object>(configPath(scope))
-    if (config !== undefined) configs.set(scope, config)
+  const reader = new ContentsReader(registry)
+  await reader.readConfig('')
+  for (const scope of new Set([
+    ...subjects.map(contextPrefixOf),
+    ...(await contextsOf(registry)),
+  ])) {
+    if (scope !== '') await reader.readConfig(scope)
   }
-  for (const scope of new Set(['', ...subjects.map(contextPrefixOf)])) await readConfig(scope)
   for (let at = 0; at < subjects.length; at += SUBJECTS_AT_ONCE) {
-    const reads = subjects.slice(at, at + SUBJECTS_AT_ONCE).map(async (subject) => {
-      await readConfig(subject)
-      return readVersions(registry, subject)
-    })
-    versions.push(...(await Promise.all(reads)).flat())
+    await Promise.all(
+      subjects.slice(at, at + SUBJECTS_AT_ONCE).map((one) => reader.readSubject(one)),
+    )
   }
-  return { versions, configs }
+  const { versions, configs, unreadable } = reader
+  return { versions, configs, unreadable }
 }
 
-async function readVersions(registry: RegistryClient, subject: string): Promise<VersionJson[]> {
-  const path = `/subjects/${subjectSegment(subject)}/versions`
-  const all = await registry.get<number[]>(`${path}?deleted=true`)
-  // Older registries do not mark a version as deleted.
-  const live = new Set(await registry.find<number[]>(path))
-  const versions: VersionJson[] = []
-  for (const version of all) {
-    const found = await registry.version(subject, version, '?deleted=true')
-    if (!Number.isInteger(found.id) || typeof found.schema !== 'string') {
-      throw new Failure(
-        `the registry returned version ${version} of ${subject} without an id or a schema`,
-      )
-    }
-    versions.push({ ...found, subject, version, deleted: !live.has(version) })
+/** A context may have a config and no subjects. Registries without contexts refuse the request. */
+async function contextsOf(registry: RegistryClient): Promise<string[]> {
+  try {
+    const contexts = await registry.get<unknown>('/contexts')
+    return Array.isArray(contexts) ? contexts.map((one) => contextPrefixOf(`:${one}:`)) : []
+  } catch (error) {
+    if (error instanceof RegistryRefusal || error instanceof NotARegistry) return []
+    throw error
   }
-  return versions
+}
+
+class ContentsReader {
+  readonly versions: VersionJson[] = []
+  readonly configs = new Map<string, object>()
+  readonly unreadable: RegistryContents['unreadable'][number][] = []
+  readonly #registry: RegistryClient
+
+  constructor(registry: RegistryClient) {
+    this.#registry = registry
+  }
+
+  async readConfig(scope: string): Promise<void> {
+    // In Confluent's registry, the global config falls back to that of the context `.__GLOBAL`.
+    const path = scope === '' ? '/config?defaultToGlobal=true' : configPath(scope)
+    const config = await this.#read<object>(scope, configName(scope), path)
+    if (config !== undefined) this.configs.set(scope, config)
+  }
+
+  async readSubject(subject: string): Promise<void> {
+    await this.readConfig(subject)
+    const { alias } = (this.configs.get(subject) ?? {}) as { alias?: string | null }
+    if (alias) {
+      const reason = `the versions of ${subject}: its alias for ${alias} hides them`
+      return void this.unreadable.push({ subject, reason })
+    }
+    const path = `/subjects/${subjectSegment(subject)}/versions`
+    const what = `the versions of ${subject}`
+    // Older registries do not mark a version as deleted.
+    const all = await this.#read<number[]>(subject, what, `${path}?deleted=true`)
+    if (all === undefined) return
+    const live = new Set(await this.#registry.find<number[]>(path))
+    for (const version of all) {
+      const name = `${subject} version ${version}`
+      const found = await this.#read<VersionJson>(subject, name, `${path}/${version}?deleted=true`)
+      if (found === undefined) {
+        await this.#noteIfStillListed(subject, version, path)
+      } else if (isVersion(found)) {
+        this.versions.push({ ...found, subject, version, deleted: !live.has(version) })
+      } else this.unreadable.push({ subject, reason: `${name}: the response is not a version` })
+    }
+  }
+
+  /** A version may be deleted permanently while it is read. Some registries list soft-deleted versions that they do not return. */
+  async #noteIfStillListed(subject: string, version: number, path: string): Promise<void> {
+    const name = `${subject} version ${version}`
+    if (this.unreadable.some(({ reason }) => reason.startsWith(`${name}:`))) return
+    const listed = await this.#registry.find<number[]>(`${path}?deleted=true`)
+    if (listed?.includes(version) !== true) return
+    this.unreadable.push({ subject, reason: `${name}: it is listed, but not found` })
+  }
+
+  /** Undefined if the registry does not have it, or not any more, or refuses it. */
+  async #read<T>(subject: string, what: string, path: string): Promise<T | undefined> {
+    try {
+      return await this.#registry.find<T>(path)
+    } catch (error) {
+      if (!(error instanceof RegistryRefusal)) throw error
+      this.unreadable.push({ subject, reason: `${what}: it cannot be read: ${error.message}` })
+      return undefined
+    }
+  }
+}
+
+function isVersion(found: Partial<VersionJson> | null): boolean {
+  const references: unknown = found?.references ?? []
+  return (
+    Number.isInteger(found?.id) &&
+    typeof found?.schema === 'string' &&
+    Array.isArray(references) &&
+    references.every((one: { subject?: unknown } | null) => typeof one?.subject === 'string')
+  )
 }

@@ -1,0 +1,148 @@
+// The schemas that the registry will hold after an import: those that it has, and each planned version in its canonical form.
+
+import { sleepBy } from '../../client/client-env.ts'
+import type { Timers } from '../../env/env.ts'
+import { LATEST_VERSION } from '../../registry/commands/commands.ts'
+import { isLiveVersion } from '../../registry/commands/context.ts'
+import { schemaSourceOf, sortedByName, valueOf } from '../../registry/commands/schemas.ts'
+import {
+  isSameContent,
+  isSameJson,
+  isSameSchema,
+  mergeMetadata,
+  mergeRuleSets,
+} from '../../registry/content.ts'
+import { RegistryError } from '../../registry/errors.ts'
+import type { SubjectVersion } from '../../registry/model.ts'
+import { parseSchemaBody } from '../../registry/rest/bodies.ts'
+import { referencedSubject, RegistryTable } from '../../registry/state/table.ts'
+import {
+  contextOfSubject,
+  DEFAULT_CONTEXT,
+  GLOBAL_CONTEXT,
+  parseSubject,
+} from '../../registry/subjects.ts'
+import type { SchemaFormat } from '../../schemas/format.ts'
+import { SCHEMA_LIMITS } from '../../schemas/limits.ts'
+import {
+  asSchemaResult,
+  canonicalSchema,
+  loadSchemaFormat,
+  renderSchema,
+} from '../../schemas/operations.ts'
+import type { SchemaSource, SchemaType } from '../../schemas/schema.ts'
+import { exceededSchemaLimit } from '../../schemas/worker.ts'
+import type { VersionJson } from './registry-client.ts'
+
+export type Placement =
+  /** `version` is what to send, the version that is here, or the one that is in the way. */
+  | { readonly kind: 'missing' | 'present' | 'conflict'; readonly version: SubjectVersion }
+  | { readonly kind: 'refused'; readonly problem: string }
+
+/** A link parses in the process that also copies records. */
+const PARSES_PER_TURN = 10
+
+export class ImportTable {
+  readonly #table = new RegistryTable()
+  readonly #formats = new Map<SchemaType, SchemaFormat<unknown>>()
+  readonly #timers: Timers
+  #parses = 0
+
+  constructor(present: readonly VersionJson[], timers: Timers) {
+    this.#timers = timers
+    for (const one of present) {
+      this.#add({ schemaType: 'AVRO', references: [], guid: '', ts: 0, ...one } as SubjectVersion)
+    }
+  }
+
+  /** Call it for a version after those that it references. */
+  async place(given: VersionJson): Promise<Placement> {
+    try {
+      return await this.#place(this.#checked(given))
+    } catch (error) {
+      if (!(error instanceof RegistryError)) throw error
+      return { kind: 'refused', problem: error.message }
+    }
+  }
+
+  async #place(one: SubjectVersion): Promise<Placement> {
+    const here = this.#table.version(one.subject, one.version)
+    if (here !== undefined) {
+      const isSame = here.id === one.id && (await this.#isSameSchema(one, here))
+      return { kind: isSame ? 'present' : 'conflict', version: here }
+    }
+    const [owner] = this.#table.withId(contextOfSubject(one.subject), one.id)
+    const { text } = await this.#run(one, (format, source) =>
+      canonicalSchema(format, source, { lenient: true }),
+    )
+    let version = { ...one, schema: text }
+    if (owner !== undefined) {
+      if (!(await this.#isSameSchema(version, owner))) return { kind: 'conflict', version: owner }
+      // An id has one text.
+      version = { ...one, schema: owner.schema, references: owner.references }
+      if (!isSameContent(version, owner)) return { kind: 'conflict', version: owner }
+    }
+    this.#add(version)
+    return { kind: 'missing', version }
+  }
+
+  #checked(given: VersionJson): SubjectVersion {
+    const subject = parseSubject(given.subject, DEFAULT_CONTEXT)
+    const input = parseSchemaBody(JSON.stringify(given), SCHEMA_LIMITS.textBytesMax)
+    const { id, version = LATEST_VERSION, schemaType, schema, guid = '', deleted = false } = input
+    if (id === undefined || version < 1 || contextOfSubject(subject) === GLOBAL_CONTEXT) {
+      throw new RegistryError('unprocessable', 'its id, version number or context is not valid')
+    }
+    const here = this.#table.version(subject, version)
+    const references = input.references.map((reference) => {
+      if (reference.version !== LATEST_VERSION) return reference
+      const resolved =
+        here?.references.find(({ name }) => name === reference.name) ??
+        this.#table.versions(referencedSubject(subject, reference)).findLast(isLiveVersion)
+      return { ...reference, version: resolved?.version ?? LATEST_VERSION }
+    })
+    const [metadata, ruleSet] = [mergeMetadata(input.metadata), mergeRuleSets(input.ruleSet)]
+    return {
+      subject,
+      version,
+      id,
+      guid,
+      schemaType,
+      schema,
+      references,
+      metadata,
+      ruleSet,
+      deleted,
+      ts: 0,
+    }
+  }
+
+  /** Registries, and versions of this one, format the same schema differently. */
+  async #isSameSchema(a: SubjectVersion, b: SubjectVersion): Promise<boolean> {
+    if (isSameSchema(a, b)) return true
+    const hasSameReferences = isSameJson(sortedByName(a.references), sortedByName(b.references))
+    if (a.schemaType !== b.schemaType || !hasSameReferences) return false
+    const comparable = (one: SubjectVersion): Promise<string> =>
+      this.#run(one, (format, source) => renderSchema(format, source, 'comparable', ''))
+    return (await comparable(a)) === (await comparable(b))
+  }
+
+  /** Throws RegistryError. */
+  async #run<T>(
+    one: SubjectVersion,
+    work: (format: SchemaFormat<unknown>, source: SchemaSource) => T,
+  ): Promise<T> {
+    if (++this.#parses % PARSES_PER_TURN === 0) await sleepBy(this.#timers, 0)
+    const format = this.#formats.get(one.schemaType) ?? (await loadSchemaFormat(one.schemaType))
+    this.#formats.set(one.schemaType, format)
+    const source = schemaSourceOf(this.#table, one.subject, one)
+    const tooLarge = exceededSchemaLimit(source)
+    if (tooLarge !== undefined) throw new RegistryError('schemaTooLarge', tooLarge)
+    return valueOf(await asSchemaResult(async () => work(format, source)))
+  }
+
+  #add(value: SubjectVersion): void {
+    const key = { subject: value.subject, version: value.version }
+    this.#table.apply({ keytype: 'SCHEMA', key, value })
+  }
+}
