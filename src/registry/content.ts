@@ -49,10 +49,10 @@ export function contentFingerprint(content: SchemaContent): string {
 /** Identifies the content after the content itself has been deleted. */
 export function contentDigest(content: SchemaContent): string {
   const { schemaType, schema, references, metadata, ruleSet } = content
-  return createHash('sha256')
-    .update(sortedJson([schemaType, schema, references, metadata, ruleSet]))
-    .digest('hex')
+  return textDigest(sortedJson([schemaType, schema, references, metadata, ruleSet]))
 }
+
+export const textDigest = (text: string): string => createHash('sha256').update(text).digest('hex')
 
 export const asGuid = (hex: string): string =>
   hex.slice(0, 32).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')

@@ -34,6 +34,7 @@ export class RegistryExecutor {
   readonly #options: RegistryOptions
   readonly #formats: SchemaFormats
   readonly #bounds: BoundLog
+  readonly #comparableDigests: RegistryQueryContext['comparableDigests'] = new WeakMap()
 
   constructor(options: RegistryOptions, formats: SchemaFormats) {
     this.#options = options
@@ -97,7 +98,13 @@ export class RegistryExecutor {
 
   #queryContext(table: RegistryTable, { asker }: RegistryCall): RegistryQueryContext {
     const access = new RegistryAccess(this.#options.authorizer, asker)
-    return { table, access, formats: this.#formats, configs: this.#options.configs() }
+    return {
+      table,
+      access,
+      formats: this.#formats,
+      configs: this.#options.configs(),
+      comparableDigests: this.#comparableDigests,
+    }
   }
 
   #changeContext(

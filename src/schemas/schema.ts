@@ -84,7 +84,7 @@ export type SchemaResult<T> =
   | { readonly ok: false; readonly problem: SchemaProblem }
 
 export interface SchemaParseOptions {
-  /** Accepts what other registries do, such as an Avro default of the wrong type or an unused Protobuf import; for imports and look-ups. Default: false. */
+  /** For imports and look-ups: accepts what other registries do, such as an Avro default of the wrong type. Default: false. */
   readonly lenient?: boolean
 }
 

@@ -9,7 +9,7 @@ import type { RegistryConfig, SubjectVersion } from '../../registry/model.ts'
 import { IMPORT_PLAN_ITEMS_MAX, parseConfigBody } from '../../registry/rest/bodies.ts'
 import { entryBytes, referencedSubject } from '../../registry/state/table.ts'
 import { DEFAULT_CONTEXT, parseScope, splitSubject } from '../../registry/subjects.ts'
-import { ImportTable, type Placement } from './import-table.ts'
+import { ImportTable, type ImportOutlook } from './import-table.ts'
 import { type RegistryClient, RegistryRefusal, type VersionJson } from './registry-client.ts'
 import { configName, contextPrefixOf, type RegistryContents } from './registry-contents.ts'
 
@@ -80,7 +80,7 @@ export async function planImport(
     const problem = unreadableHere.has(one.subject)
       ? 'its subject is an alias here, or you may not read it'
       : skippedReference(one, failed)
-    const placed: Placement =
+    const placed: ImportOutlook =
       problem === undefined ? await table.place(one) : { kind: 'refused', problem }
     if (placed.kind === 'missing') missing.push(placed.version)
     else if (placed.kind === 'present') {

@@ -4,7 +4,11 @@ import { sleepBy } from '../../client/client-env.ts'
 import type { Timers } from '../../env/env.ts'
 import { LATEST_VERSION } from '../../registry/commands/commands.ts'
 import { isLiveVersion } from '../../registry/commands/context.ts'
-import { schemaSourceOf, sortedByName, valueOf } from '../../registry/commands/schemas.ts'
+import {
+  schemaSourceOf,
+  sortedByName,
+  requireSchemaValue,
+} from '../../registry/commands/schemas.ts'
 import {
   isSameContent,
   isSameJson,
@@ -34,7 +38,7 @@ import type { SchemaSource, SchemaType } from '../../schemas/schema.ts'
 import { exceededSchemaLimit } from '../../schemas/worker.ts'
 import type { VersionJson } from './registry-client.ts'
 
-export type Placement =
+export type ImportOutlook =
   /** `version` is what to send, the version that is here, or the one that is in the way. */
   | { readonly kind: 'missing' | 'present' | 'conflict'; readonly version: SubjectVersion }
   | { readonly kind: 'refused'; readonly problem: string }
@@ -56,7 +60,7 @@ export class ImportTable {
   }
 
   /** Call it for a version after those that it references. */
-  async place(given: VersionJson): Promise<Placement> {
+  async place(given: VersionJson): Promise<ImportOutlook> {
     try {
       return await this.#place(this.#checked(given))
     } catch (error) {
@@ -65,7 +69,7 @@ export class ImportTable {
     }
   }
 
-  async #place(one: SubjectVersion): Promise<Placement> {
+  async #place(one: SubjectVersion): Promise<ImportOutlook> {
     const here = this.#table.version(one.subject, one.version)
     if (here !== undefined) {
       const isSame = here.id === one.id && (await this.#isSameSchema(one, here))
@@ -138,7 +142,7 @@ export class ImportTable {
     const source = schemaSourceOf(this.#table, one.subject, one)
     const tooLarge = exceededSchemaLimit(source)
     if (tooLarge !== undefined) throw new RegistryError('schemaTooLarge', tooLarge)
-    return valueOf(await asSchemaResult(async () => work(format, source)))
+    return requireSchemaValue(await asSchemaResult(async () => work(format, source)))
   }
 
   #add(value: SubjectVersion): void {

@@ -3,7 +3,7 @@
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import type { SchemaFormats } from '../../schemas/schema.ts'
 import { RegistryError, subjectNotFound, versionNotFound } from '../errors.ts'
-import type { SubjectVersion } from '../model.ts'
+import type { SchemaContent, SubjectVersion } from '../model.ts'
 import type { IdFloors, RegistryRecord } from '../state/records.ts'
 import type { RegistryTable } from '../state/table.ts'
 import { contextOfSubject, GLOBAL_SCOPE, qualifySubject } from '../subjects.ts'
@@ -15,6 +15,8 @@ export interface RegistryQueryContext {
   readonly access: RegistryAccess
   readonly formats: SchemaFormats
   readonly configs: BrokerConfigs
+  /** Neither a version's text nor that of its references ever changes, so each is parsed once for all look-ups. */
+  readonly comparableDigests: WeakMap<SchemaContent, string>
 }
 
 /** The table does not change while a change is decided, or the decision is discarded. */

@@ -1,8 +1,7 @@
 // Which stored version a client's schema is: for a look-up, and for a registration that repeats an earlier one.
 
-import { createHash } from 'node:crypto'
 import { isProtoDescriptor } from '../../schemas/schema.ts'
-import { isSameJson, isSameSchema } from '../content.ts'
+import { isSameJson, isSameSchema, textDigest } from '../content.ts'
 import { RegistryError } from '../errors.ts'
 import type { SchemaContent, SubjectVersion } from '../model.ts'
 import { LATEST_VERSION, type RegistryCommand, type SchemaInput } from './commands.ts'
@@ -18,9 +17,6 @@ interface Search {
   readonly candidates: readonly SubjectVersion[]
   readonly ignoresSpelling: boolean
 }
-
-/** Neither a version's text nor that of its references ever changes, so each is parsed once for all searches. */
-const comparableDigests = new WeakMap<SchemaContent, string>()
 
 /**
  * Spelling is ignored if the input is to be normalized, or is the Protobuf schema of generated code, which does not record how names
@@ -123,7 +119,7 @@ function maySpellSameSchema({ schema, ignoresSpelling }: Search, one: SubjectVer
 
 /** Undefined if the schema exceeds a limit once its references are inlined. No client's text can equal it then. */
 async function comparableDigest(
-  { table, formats }: RegistryQueryContext,
+  { table, formats, comparableDigests }: RegistryQueryContext,
   subject: string,
   content: SchemaContent,
 ): Promise<string | undefined> {
@@ -134,7 +130,7 @@ async function comparableDigest(
     throw new RegistryError('unavailable', result.problem.message)
   }
   if (!result.ok) return undefined
-  const digest = createHash('sha256').update(result.value).digest('base64')
+  const digest = textDigest(result.value)
   comparableDigests.set(content, digest)
   return digest
 }

@@ -14,7 +14,7 @@ const invalid = (message: string): RegistryError =>
   new RegistryError('invalidSchema', `Invalid schema: ${message}`)
 
 /** Throws RegistryError. */
-export function valueOf<Value>(result: SchemaResult<Value>): Value {
+export function requireSchemaValue<Value>(result: SchemaResult<Value>): Value {
   if (result.ok) return result.value
   const { kind, message } = result.problem
   throw kind === 'busy' ? new RegistryError('unavailable', message) : invalid(message)
@@ -87,7 +87,7 @@ export async function canonicalize(
   // Serializers send the same schemas again and again. Stored text is canonical already.
   if (!normalize && table.versions(subject).some((one) => isSameSchema(one, given))) return given
   const parse = async (schema: string) =>
-    valueOf(
+    requireSchemaValue(
       await formats.parse(schemaSourceOf(table, subject, { ...given, schema }), {
         lenient: lenient || config.validateNewSchemas === false,
       }),
@@ -125,7 +125,7 @@ export async function compatibilityProblems(
     const earlier = compared
       .splice(-VERSIONS_PER_CHECK)
       .map((one) => ({ version: one.version, schema: schemaSourceOf(table, subject, one) }))
-    const found = valueOf(await formats.check({ schema, earlier, level, policy }))
+    const found = requireSchemaValue(await formats.check({ schema, earlier, level, policy }))
     if (found.length > 0) return found.map(({ message }) => message)
   }
   return []
@@ -147,5 +147,5 @@ export async function inFormat<Version extends SubjectVersion>(
     // This format shows the text of every direct and indirect reference.
     if (format === 'resolved') access.require(AclOperation.read, referenced)
   })
-  return { ...version, schema: valueOf(await formats.render(source, format)) }
+  return { ...version, schema: requireSchemaValue(await formats.render(source, format)) }
 }

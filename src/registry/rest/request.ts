@@ -14,7 +14,7 @@ import {
 } from '../subjects.ts'
 import { GUID_PATTERN, parseSchemaBody } from './bodies.ts'
 
-/** Some clients add their parameters to every request, so the list is not per route. `_` is what browsers' scripts add to bypass a cache. */
+/** Some clients add their parameters to every request, so the list is not per route. Scripts add `_` to bypass a cache. */
 const PARAMETERS: ReadonlySet<string> = new Set(
   `_ contextPrefix defaultToGlobal deleted deletedOnly deleted_only fetchMaxId force format key latestOnly limit normalize offset
   permanent recursive referenceFormat reference_format subject subjectPrefix value verbose`.split(
