@@ -56,7 +56,7 @@ test('a build says its levels and its version', async () => {
     levels: { min: 1, max: 2 },
     version: '0.2.0',
     knownSinceMs,
-    lastCall: CallMethod.DISK_USAGE,
+    lastCall: CallMethod.SHARE_PAUSE,
   })
 })
 
