@@ -261,3 +261,40 @@ function xerialChunks(bytes: Uint8Array): Uint8Array[] {
   }
   return chunks
 }
+
+test('thousands of tiny gzip members or zstd frames share one decoder and one output buffer', (t) => {
+  const parts = Array.from({ length: 5_000 }, (_, i) => Buffer.alloc(i % 7, i))
+  const whole = Buffer.concat(parts)
+  const frames = new Map<string, Uint8Array>()
+  for (const codec of ['gzip', 'zstd'] as const) {
+    const streams = parts.map((part) => {
+      const key = `${codec} ${part.toString('hex')}`
+      return frames.get(key) ?? frames.set(key, compress(codec, part)).get(key)!
+    })
+    // Node's own gunzip refuses the byte after the last member.
+    const bytes = Buffer.concat(codec === 'gzip' ? [...streams, Uint8Array.of(7, 7)] : streams)
+    const allocations = t.mock.method(Buffer, 'allocUnsafe')
+    const result = decompress(codec, bytes, whole.length, 'lenient')
+    assert.ok(allocations.mock.callCount() < 20, codec)
+    allocations.mock.restore()
+    assert.deepEqual(result, { kind: 'ok', bytes: whole })
+    assert.equal(decompress(codec, bytes, whole.length - 1, 'lenient').kind, 'too-large')
+    assert.equal(decompress(codec, bytes.subarray(0, -3), MAX, 'lenient').kind, 'corrupt')
+  }
+})
+
+test('a later gzip member or zstd frame may end exactly where the output buffer does', () => {
+  for (const codec of ['gzip', 'zstd'] as const) {
+    for (const length of [4_095, 4_096, 4_097, 8_192, 300_000]) {
+      for (const last of [[], [Buffer.from('last')]]) {
+        const parts = [Buffer.alloc(0), Buffer.alloc(length, 'abc'), ...last]
+        const bytes = Buffer.concat(parts.map((part) => compress(codec, part)))
+        const whole = Buffer.concat(parts)
+        assert.deepEqual(decompress(codec, bytes, whole.length, 'lenient'), {
+          kind: 'ok',
+          bytes: whole,
+        })
+      }
+    }
+  }
+})

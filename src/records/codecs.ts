@@ -5,9 +5,10 @@
 import {
   constants,
   crc32,
+  createInflateRaw,
+  createZstdDecompress,
   gunzipSync,
   gzipSync,
-  inflateRawSync,
   zstdCompressSync,
   zstdDecompressSync,
 } from 'node:zlib'
@@ -15,6 +16,7 @@ import { assert, unreachable } from '../base/assert.ts'
 import { CodecFault, corrupt, type Strictness, tooLarge } from './codec-fault.ts'
 import { lz4Compress, lz4Decompress } from './lz4.ts'
 import { snappyCompress, snappyDecompress } from './snappy.ts'
+import { StreamDecoder } from './stream-decoder.ts'
 
 export type Codec = 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
 
@@ -36,8 +38,6 @@ export const UNCOMPRESSED_BYTES_MAX = 64 * 1024 * 1024
 export const TAKEN_UNCOMPRESSED_BYTES_MAX = 0x7fff_ffff
 
 const GZIP_TRAILER_BYTES = 8
-/** Of a stream with bytes after its end, whose members cost a decoder each. */
-const GZIP_MEMBERS_MAX = 100
 const OUTPUT_CHUNK_BYTES_MIN = 16 * 1024
 const OUTPUT_CHUNK_BYTES_MAX = 1024 * 1024
 
@@ -121,31 +121,32 @@ function wholeGzip(bytes: Uint8Array, maxBytes: number): Uint8Array {
 
 /** As Java reads it: bytes after the last member are ignored. Node does that by itself only where they begin with a zero. */
 function leadingGzip(bytes: Uint8Array, maxBytes: number): Uint8Array {
-  const parts: Uint8Array[] = []
-  let total = 0
-  for (let at = 0; bytes[at] === 0x1f && bytes[at + 1] === 0x8b;) {
-    if (parts.length === GZIP_MEMBERS_MAX)
-      throw corrupt('gzip: the data has too many members (concatenated streams)')
-    const rest = bytes.subarray(at)
-    const deflated = rest.subarray(gzipHeaderBytes(rest))
-    const options = zlibOptions(deflated, maxBytes - total)
-    const { buffer, consumed } = inflated(inflateRawSync(deflated, options))
-    at += rest.length - deflated.length + consumed + GZIP_TRAILER_BYTES
-    if (at > bytes.length) throw corrupt('gzip: the trailer is cut off')
-    const trailer = Buffer.from(bytes.subarray(at - GZIP_TRAILER_BYTES, at))
-    if (trailer.readUInt32LE(0) !== crc32(buffer)) throw corrupt('gzip: the checksum is wrong')
-    parts.push(buffer)
-    total += buffer.length
-    if (total > maxBytes) throw tooLarge(maxBytes)
+  if (!isGzipMemberAt(bytes, 0)) throw corrupt('gzip: the data contains no gzip stream')
+  const stream = createInflateRaw()
+  const decoder = new StreamDecoder(stream, { finish: constants.Z_FINISH, bytesMax: maxBytes })
+  try {
+    for (let at = 0; isGzipMemberAt(bytes, at); at += GZIP_TRAILER_BYTES) {
+      const from = decoder.length
+      at = decoder.decode(bytes, Math.min(gzipHeaderEnd(bytes, at), bytes.length))
+      if (at + GZIP_TRAILER_BYTES > bytes.length) throw corrupt('gzip: the trailer is cut off')
+      const crc =
+        bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)
+      if (crc >>> 0 !== crc32(decoder.output(from))) throw corrupt('gzip: the checksum is wrong')
+      stream.reset()
+    }
+    return decoder.output()
+  } finally {
+    decoder.close()
   }
-  if (parts.length === 0) throw corrupt('gzip: the data contains no gzip stream')
-  return Buffer.concat(parts, total)
 }
 
+const isGzipMemberAt = (bytes: Uint8Array, at: number): boolean =>
+  bytes[at] === 0x1f && bytes[at + 1] === 0x8b
+
 /** RFC 1952: ten bytes, then by their flags an extra field, a name, a comment and a checksum. */
-function gzipHeaderBytes(bytes: Uint8Array): number {
-  const flags = bytes[3] ?? 0
-  let at = 10
+function gzipHeaderEnd(bytes: Uint8Array, from: number): number {
+  const flags = bytes[from + 3] ?? 0
+  let at = from + 10
   if ((flags & 0x04) !== 0) at += 2 + (bytes[at] ?? 0) + 256 * (bytes[at + 1] ?? 0)
   for (const text of [0x08, 0x10]) {
     if ((flags & text) !== 0) at = bytes.indexOf(0, at) + 1 || bytes.length
@@ -153,24 +154,24 @@ function gzipHeaderBytes(bytes: Uint8Array): number {
   return at + (flags & 0x02)
 }
 
-/** All frames; Node decodes one at a time. */
+/** All frames; Node decodes one at a time. Nearly every batch has only one. */
 function wholeZstd(bytes: Uint8Array, maxBytes: number): Uint8Array {
-  const parts: Uint8Array[] = []
-  let total = 0
-  for (let at = 0; at < bytes.length || at === 0;) {
-    const rest = at === 0 ? bytes : bytes.subarray(at)
-    const options = zlibOptions(rest, maxBytes)
-    // There may be thousands of tiny frames, and each result is a view that keeps its whole output chunk alive.
-    if (at > 0) options.chunkSize = OUTPUT_CHUNK_BYTES_MIN
-    const { buffer, consumed } = inflated(zstdDecompressSync(rest, options))
-    if (consumed === 0) throw corrupt('zstd: the data contains no frame')
-    parts.push(at === 0 ? buffer : new Uint8Array(buffer))
-    total += buffer.length
-    if (total > maxBytes) throw tooLarge(maxBytes)
-    at += consumed
+  const { buffer, consumed } = inflated(zstdDecompressSync(bytes, zlibOptions(bytes, maxBytes)))
+  if (consumed === 0) throw corrupt('zstd: the data contains no frame')
+  if (buffer.length > maxBytes) throw tooLarge(maxBytes)
+  if (consumed === bytes.length) return buffer
+  const options = { finish: constants.ZSTD_e_end, bytesMax: maxBytes - buffer.length }
+  const decoder = new StreamDecoder(createZstdDecompress(), options)
+  try {
+    for (let at = consumed; at < bytes.length;) {
+      const end = decoder.decode(bytes, at)
+      if (end === at) throw corrupt('zstd: there are extra bytes after the last frame')
+      at = end
+    }
+    return Buffer.concat([buffer, decoder.output()])
+  } finally {
+    decoder.close()
   }
-  const [only] = parts
-  return only !== undefined && parts.length === 1 ? only : Buffer.concat(parts, total)
 }
 
 /** What zlib's `info` option makes of its result (its declared type leaves that out). */

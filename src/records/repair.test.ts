@@ -7,7 +7,7 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import * as header from './batch-header.ts'
 import { buildBatch, sealBatch } from './build.ts'
-import { type Codec, CODECS, compress, decompress } from './codecs.ts'
+import { type Codec, CODECS, compress } from './codecs.ts'
 import { filterBatch } from './filter.ts'
 import { payloadCursor, recordsOf, recordsWithoutHeaders } from './read.ts'
 import { RecordCursor } from './record-cursor.ts'
@@ -127,18 +127,6 @@ test('neither a repair nor a scan by the broker makes an object of each header',
   assert.equal(valid.kind, 'valid')
   assert.equal([...recordsWithoutHeaders(records, 0)].length, RECORDS.length)
   assert.equal(headers.mock.callCount(), 0)
-})
-
-test('thousands of tiny gzip members or zstd frames do not take an output chunk each', (t) => {
-  const tiny = (codec: Codec): Uint8Array[] =>
-    Array<Uint8Array>(1_000).fill(compress(codec, Uint8Array.of(1)))
-  const gzip = Buffer.concat([...tiny('gzip'), Uint8Array.of(7)])
-  assert.equal(decompress('gzip', gzip, 1 << 24, 'lenient').kind, 'corrupt')
-  const zstd = Buffer.concat(tiny('zstd'))
-  const concat = t.mock.method(Buffer, 'concat')
-  assert.deepEqual(decompress('zstd', zstd, 1 << 24), { kind: 'ok', bytes: Buffer.alloc(1_000, 1) })
-  const parts = concat.mock.calls.at(-1)!.arguments[0]
-  assert.ok(parts.reduce((sum, { buffer }) => sum + buffer.byteLength, 0) < 1 << 20)
 })
 
 /** Three tombstones. */

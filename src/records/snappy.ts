@@ -62,25 +62,25 @@ export function snappyCompress(bytes: Uint8Array): Uint8Array {
 
 /** snappy-java also reads concatenated streams, each with its own header, and ignores an end too short to be a chunk's length. */
 function asOneStream(bytes: Uint8Array): Uint8Array {
-  const out = Uint8Array.from(bytes)
+  const out = new Uint8Array(bytes)
   let to = XERIAL_HEADER_BYTES
   for (let at = XERIAL_HEADER_BYTES; at + 4 <= bytes.length;) {
-    if (isXerial(bytes.subarray(at))) {
+    if (isXerial(bytes, at)) {
       at += XERIAL_HEADER_BYTES
       continue
     }
     // A wrong length is found when the result is read.
-    const chunk = bytes.subarray(at, at + 4 + Math.max(0, int32At(bytes, at)))
-    out.set(chunk, to)
-    to += chunk.length
-    at += chunk.length
+    const length = Math.min(4 + Math.max(0, int32At(bytes, at)), bytes.length - at)
+    copyLiteral(bytes, at, out, to, length)
+    to += length
+    at += length
   }
   return out.subarray(0, to)
 }
 
-function isXerial(bytes: Uint8Array): boolean {
-  if (bytes.length < XERIAL_HEADER_BYTES) return false
-  return XERIAL_MAGIC.every((byte, i) => bytes[i] === byte)
+function isXerial(bytes: Uint8Array, at = 0): boolean {
+  if (bytes.length - at < XERIAL_HEADER_BYTES || bytes[at] !== XERIAL_MAGIC[0]) return false
+  return XERIAL_MAGIC.every((byte, i) => bytes[at + i] === byte)
 }
 
 /** The sum of the chunks' declared lengths, with the framing checked. */
