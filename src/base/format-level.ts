@@ -50,6 +50,8 @@ export const Level = {
   BATCHED_FRAMES: 13,
   /** Topics may be linked to a source cluster. */
   LINK: 14,
+  /** Every version that can open the directory trims an offset index before it cuts the segment (decision 0056). */
+  TRIMMED_INDEXES: 14,
   /** The metadata holds what each link process could not copy. */
   LINK_REPORTS: 15,
   /** Commands of the schema registry have more options (`registry/rest/feature-level.ts`). */

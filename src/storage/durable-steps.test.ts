@@ -59,7 +59,7 @@ const SCENARIOS: readonly Scenario[] = [
   {
     name: 'a start after a kill, with a segment that is longer than it counts',
     prepare: async (world) => {
-      const store = await world.open()
+      const store = await world.openAtLevel()
       const log = create(store)
       append(log, 3000)
       await world.do(store.flush())
@@ -340,7 +340,7 @@ async function shortenedLog(world: World): Promise<StoredLog> {
   const file = await closedSegment(world)
   await world.do(file.truncate(2000))
   world.host.kill()
-  const log = found(await world.open())
+  const log = found(await world.openAtLevel())
   assert.deepEqual(log.damage, { from: 0, to: 1 })
   return log
 }

@@ -28,14 +28,14 @@ async function fill(world: World, log: StoredLog, batches: number, baseMs = 1000
 
 async function crashedWith(batches: number) {
   const world = new World()
-  await fill(world, create(await world.open(), 'a', LARGE_LOG), batches)
+  await fill(world, create(await world.openAtLevel(), 'a', LARGE_LOG), batches)
   world.host.kill()
   return world
 }
 
 test('a scan that ends during a truncation saves no entry for the truncated batches', async () => {
   const world = await crashedWith(10)
-  const log = found(await world.open({ indexSaveBytes: 10 * BATCH_BYTES + 1 }))
+  const log = found(await world.openAtLevel({ indexSaveBytes: 10 * BATCH_BYTES + 1 }))
   const { disk } = world
   disk.holds = isSegmentRead
   // The write starts a catch-up, which saves the index when it ends.
@@ -55,7 +55,7 @@ test('a scan that ends during a truncation saves no entry for the truncated batc
 for (const kind of ['log', 'timeindex']) {
   test(`a read of the .${kind} file that outlasts a truncation hides no later timestamp`, async () => {
     const world = new World()
-    const store = await world.open()
+    const store = await world.openAtLevel()
     await fill(world, create(store, 'a', LARGE_LOG), 10)
     await world.do(store.close())
     const { disk } = world
@@ -73,7 +73,7 @@ for (const kind of ['log', 'timeindex']) {
       return { ...file, read: lateRead }
     }
     if (kind === 'log') await world.do(disk.unlink(`${FILE}.index`))
-    const log = found(await world.open())
+    const log = found(await world.openAtLevel())
     const reading = read(log, 2)
     await world.pass(50)
     assert.equal(reads, 1)
@@ -89,7 +89,7 @@ for (const kind of ['log', 'timeindex']) {
 for (const when of ['before', 'after']) {
   test(`a search that begins ${when} the file is cut survives the rebuild for its old length`, async () => {
     const world = await crashedWith(560)
-    const log = found(await world.open())
+    const log = found(await world.openAtLevel())
     await world.do(read(log, 500))
     const { disk } = world
     disk.holds = isSegmentRead
@@ -111,12 +111,12 @@ for (const event of ['restart', 'truncation']) {
   test(`the index file keeps growing after a ${event}, although nobody reads`, async () => {
     const world = new World()
     const options = { indexSaveBytes: 30 * BATCH_BYTES }
-    const store = await world.open(options)
+    const store = await world.openAtLevel(options)
     let log = create(store, 'a', LARGE_LOG)
     await fill(world, log, 20)
     if (event === 'restart') {
       await world.do(store.close())
-      log = found(await world.open(options))
+      log = found(await world.openAtLevel(options))
     } else log.truncate(position(1, 18))
     await fill(world, log, 20)
     const calls = world.disk.calls.length
@@ -128,7 +128,7 @@ for (const event of ['restart', 'truncation']) {
 
 test('a seal that is faster than the journal counts', async () => {
   const world = new World()
-  const store = await world.open()
+  const store = await world.openAtLevel()
   const [log, other] = [create(store), create(store, 'b')]
   await fill(world, log, 10)
   world.disk.holds = ({ operation, path }) => operation === 'sync' && path.endsWith('.journal')
@@ -139,13 +139,13 @@ test('a seal that is faster than the journal counts', async () => {
   assert.ok(sealedBytes)
   world.disk.release()
   await world.do(store.close())
-  await world.open()
+  await world.openAtLevel()
   assert.equal(await world.bytesOf(`${FILE}.timeindex`), sealedBytes)
 })
 
 test('writes alone evict indexes, whose files are still completed without a scan', async () => {
   const world = new World()
-  const store = await world.open({ indexEntriesMax: 50, indexSaveBytes: 30 * BATCH_BYTES })
+  const store = await world.openAtLevel({ indexEntriesMax: 50, indexSaveBytes: 30 * BATCH_BYTES })
   const config = { ...SMALL_LOG, segmentBytes: 200 * BATCH_BYTES }
   const logs = ['a', 'b', 'c'].map((id) => create(store, id, config))
   for (let round = 0; round < 15; round++) for (const log of logs) await fill(world, log, 10)
@@ -157,7 +157,7 @@ test('writes alone evict indexes, whose files are still completed without a scan
   await fill(world, logs[0]!, 60)
   assert.ok(!calls.some((call) => isSegmentRead(call) && call.path.startsWith(FILE)))
   await world.do(store.close())
-  await world.open()
+  await world.openAtLevel()
   assert.equal(await savedEntries(world), 199)
   assert.equal(await world.bytesOf(`${FILE}.timeindex`), 199 * 12)
 })
@@ -166,7 +166,7 @@ test('recovery trims the index of a segment file that is too short', async () =>
   const world = await crashedWith(560)
   const file = await world.do(world.disk.open(`${FILE}.log`, 'write'))
   await world.do(file.truncate(100 * BATCH_BYTES))
-  await world.open()
+  await world.openAtLevel()
   assert.equal(await savedEntries(world), 99)
 })
 
@@ -174,10 +174,10 @@ test('indexes that fall behind together are each loaded once, and survive reads 
   const world = new World()
   const options = { indexEntriesMax: 50, indexSaveBytes: 50 * BATCH_BYTES }
   const ids = ['a', 'b', 'c', 'd']
-  let store = await world.open(options)
+  let store = await world.openAtLevel(options)
   for (const id of ids) await fill(world, create(store, id, LARGE_LOG), 40)
   await world.do(store.close())
-  store = await world.open(options)
+  store = await world.openAtLevel(options)
   const logs = ids.map((id) => found(store, id))
   const calls = world.disk.calls.length
   for (let round = 0; round < 15; round++) {
@@ -188,13 +188,13 @@ test('indexes that fall behind together are each loaded once, and survive reads 
   assert.equal(reads.filter(({ path }) => path.endsWith('.index')).length, ids.length)
   for (const log of logs) await world.do(read(log, 100))
   await world.do(store.close())
-  await world.open()
+  await world.openAtLevel()
   assert.equal(await world.bytesOf(`${FILE}.timeindex`), 189 * 12)
 })
 
 test('a shutdown does not wait for the end of a catch-up', async () => {
   const world = await crashedWith(400)
-  const store = await world.open({ indexSaveBytes: 1 })
+  const store = await world.openAtLevel({ indexSaveBytes: 1 })
   world.disk.holds = isSegmentRead
   await fill(world, found(store), 1)
   const closing = store.close()
@@ -207,7 +207,7 @@ test('a catch-up that met damage is not repeated', async () => {
   const world = await crashedWith(10)
   const file = await world.do(world.disk.open(`${FILE}.log`, 'write'))
   await world.do(file.write([new Uint8Array(61)], 5 * BATCH_BYTES))
-  const log = found(await world.open({ indexSaveBytes: 1 }))
+  const log = found(await world.openAtLevel({ indexSaveBytes: 1 }))
   for (let i = 0; i < 5; i++) await fill(world, log, 1)
   assert.equal(world.disk.calls.filter(isSegmentRead).length, 1)
 })

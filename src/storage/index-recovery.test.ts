@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '../base/brand.ts'
+import { Level } from '../base/format-level.ts'
 import { int32At, putInt32 } from '../records/batch-header.ts'
 import type { StoredLog } from './store.ts'
 import { SMALL_LOG } from './testing/batches.ts'
@@ -25,9 +26,12 @@ async function appendMany(world: World, log: StoredLog): Promise<Uint8Array[]> {
   return batches
 }
 
-async function crashed() {
+async function crashed(level?: number) {
   const world = new World()
-  const log = create(await world.open(), 'a', { ...SMALL_LOG, segmentBytes: 1 << 30 })
+  const log = create(await world.openAtLevel({}, level), 'a', {
+    ...SMALL_LOG,
+    segmentBytes: 1 << 30,
+  })
   const batches = await appendMany(world, log)
   world.host.kill()
   return { world, batches }
@@ -53,6 +57,20 @@ test('the first read after a crash scans only the end of the segment, also after
     batches.push(...(await appendMany(world, log)))
     world.host.kill()
   }
+})
+
+test('an offset index that an older version may have left stale is deleted, durably', async () => {
+  const { world, batches } = await crashed(Level.TIERS)
+  // Such a version cut the segment first. An entry that outlived the cut points into a later value, which may imitate a batch.
+  const file = await world.do(world.env.disk.open(INDEX, 'write'))
+  await world.do(file.sync())
+  await world.do(world.env.disk.syncDirectory('/data/logs/a.1'))
+  assert.ok((await world.do(file.size())) > 0)
+  await world.openAtLevel()
+  world.host.powerCut('lose')
+  const log = found(await world.open())
+  assert.equal(await world.bytesOf(INDEX), undefined)
+  assert.deepEqual(await batchAt(world, log, 500), batches[500])
 })
 
 test('a search by timestamp after a crash covers the whole segment, also after a later clean stop', async () => {
@@ -115,7 +133,7 @@ test('no offset entry outlives its bytes, wherever a truncation loses power', as
   for (const isLoaded of [false, true]) {
     for (let step = 0, hasFailed = true; hasFailed; step++) {
       const world = new World(step)
-      const store = await world.open()
+      const store = await world.openAtLevel()
       const written = create(store)
       for (let i = 0; i < 10; i++) append(written, 1000)
       await world.do(written.settled())

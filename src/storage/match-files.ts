@@ -2,6 +2,7 @@
 // there. It looks into a segment only to find how much of it is left where it is too short: the journal alone says where a
 // log ends (law R3).
 
+import { Level } from '../base/format-level.ts'
 import type { DirectoryEntry, Disk } from '../env/disk.ts'
 import { isDiskError, unlinkIfThere } from './files.ts'
 import { findDamage, type SegmentDamage } from './find-damage.ts'
@@ -14,11 +15,12 @@ import { isLogFile, parseSegmentFile, parseSwapFile, segmentFile } from './segme
 
 const DIRECTORIES_AT_ONCE = 8
 
-/** Returns what the logs' files lack, by incarnation. */
+/** Returns what the logs' files lack, by incarnation. `level`: the directory's feature level. */
 export async function matchFiles(
   env: StoreEnv,
   logsDirectory: string,
   state: NodeState,
+  level: number,
 ): Promise<Map<number, SegmentDamage[]>> {
   const { disk } = env
   const damaged = new Map<number, SegmentDamage[]>()
@@ -31,7 +33,7 @@ export async function matchFiles(
   await inParallel([...names], async (name) => {
     const log = byDirectory.get(name)
     if (log !== undefined) {
-      const damage = await matchLog(env, `${logsDirectory}/${name}`, log)
+      const damage = await matchLog(env, `${logsDirectory}/${name}`, log, level)
       if (damage.length > 0) damaged.set(log.incarnation, damage)
       return
     }
@@ -57,8 +59,14 @@ export async function matchFiles(
   return damaged
 }
 
-async function matchLog(env: StoreEnv, path: string, log: LogState): Promise<SegmentDamage[]> {
+async function matchLog(
+  env: StoreEnv,
+  path: string,
+  log: LogState,
+  level: number,
+): Promise<SegmentDamage[]> {
   const { disk, clock } = env
+  const mayBeStale = level < Level.TRIMMED_INDEXES
   const segments = new Map(log.segments.map((segment) => [segment.baseOffset, segment]))
   const damage: SegmentDamage[] = []
   const seen = new Set<number>()
@@ -72,7 +80,8 @@ async function matchLog(env: StoreEnv, path: string, log: LogState): Promise<Seg
     }
     if (parsed.kind !== 'log') {
       // A wrong time entry would go unnoticed, and the offset index of a rewritten segment may be that of its predecessor.
-      const isUsable = segment.indexed || (parsed.kind === 'index' && segment.revision === 0)
+      const isUsable =
+        segment.indexed || (parsed.kind === 'index' && segment.revision === 0 && !mayBeStale)
       if (!isUsable) await unlinkIfThere(disk, `${path}/${name}`)
       continue
     }
@@ -87,6 +96,8 @@ async function matchLog(env: StoreEnv, path: string, log: LogState): Promise<Seg
     }
     if (bytes > segment.bytes) await cut(disk, path, segment.baseOffset, segment.bytes)
   }
+  // A deleted index must not come back once the level has risen, also one that the previous process deleted.
+  if (mayBeStale && log.segments.some(({ indexed }) => !indexed)) await disk.syncDirectory(path)
   for (const segment of segments.values()) {
     if (!seen.has(segment.baseOffset)) damage.push(missing(segment))
   }

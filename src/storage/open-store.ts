@@ -31,7 +31,7 @@ export async function openStore(env: StoreEnv, given: OpenStoreOptions): Promise
     const identity = await openDirectory(env, directory, options.levels)
     const replacedDirectories = await ReplacedDirectories.open(env.disk, directory)
     const beganMs = env.clock.monotonicMs()
-    const recovered = await recoverOrBeginAnew(env, options)
+    const recovered = await recoverOrBeginAnew(env, options, identity.level)
     const recoveryMs = env.clock.monotonicMs() - beganMs
     const space = await measureSpace(env.disk, options)
     const suspect = await isSuspect(env, directory)
@@ -55,17 +55,21 @@ export async function openStore(env: StoreEnv, given: OpenStoreOptions): Promise
 }
 
 /** Law R5. */
-async function recoverOrBeginAnew(env: StoreEnv, options: StoreOptions): Promise<Recovered> {
+async function recoverOrBeginAnew(
+  env: StoreEnv,
+  options: StoreOptions,
+  level: number,
+): Promise<Recovered> {
   const { directory, onJournalDamage } = options
   await isSuspect(env, directory)
   try {
-    return await recover(env, options)
+    return await recover(env, options, level)
   } catch (error) {
     if (!(error instanceof JournalDamage) || onJournalDamage === undefined) throw error
     const refusal = onJournalDamage(error)
     if (refusal !== undefined) throw new StoreError('corrupt', `${error.message}: ${refusal}`)
     await beginAnew(env, directory, error.message)
-    return recover(env, options)
+    return recover(env, options, level)
   }
 }
 

@@ -62,9 +62,14 @@ interface FoundSlot {
   readonly unused: boolean
 }
 
-export async function recover(env: StoreEnv, options: StoreOptions): Promise<Recovered> {
+/** `level`: the directory's feature level. */
+export async function recover(
+  env: StoreEnv,
+  options: StoreOptions,
+  level: number,
+): Promise<Recovered> {
   try {
-    return await recoverWhole(env, options)
+    return await recoverWhole(env, options, level)
   } catch (error) {
     if (!(error instanceof JournalDamage)) throw error
     const logs = await logsInJournal(env.disk, `${options.directory}/journal`, error.logs)
@@ -72,7 +77,11 @@ export async function recover(env: StoreEnv, options: StoreOptions): Promise<Rec
   }
 }
 
-async function recoverWhole(env: StoreEnv, options: StoreOptions): Promise<Recovered> {
+async function recoverWhole(
+  env: StoreEnv,
+  options: StoreOptions,
+  level: number,
+): Promise<Recovered> {
   const { disk } = env
   const { directory } = options
   const journal = `${directory}/journal`
@@ -94,7 +103,7 @@ async function recoverWhole(env: StoreEnv, options: StoreOptions): Promise<Recov
     if (used) await slot.file.sync()
   }
   await refusing(journal, state, () => loadTails([...state.logs.values()], found))
-  const damaged = await matchFiles(env, `${directory}/logs`, state)
+  const damaged = await matchFiles(env, `${directory}/logs`, state, level)
   const slots = new JournalSlots(disk, journal, {
     fileBytes: options.journalFileBytes,
     firstFileBytes: options.journalFirstFileBytes,

@@ -4,7 +4,7 @@
 import { DiskError } from '../../src/env/disk.ts'
 import type { SimHost } from '../../src/env/sim/sim-host.ts'
 import { Simulation } from '../../src/env/sim/simulation.ts'
-import { Level } from '../../src/base/format-level.ts'
+import { KNOWN_LEVELS, Level } from '../../src/base/format-level.ts'
 import { openStore } from '../../src/storage/open-store.ts'
 import { StoreError, type Store, type StoredLog } from '../../src/storage/store.ts'
 import {
@@ -208,7 +208,7 @@ class FuzzRun {
       await this.#crashInRecovery()
     }
     const store = await this.#recover()
-    const level = this.#on('membership') ? Level.MEMBERSHIP : this.#on('release') ? Level.TIERS : 0
+    const level = this.#on('membership') ? KNOWN_LEVELS.max : this.#on('release') ? Level.TIERS : 0
     if (store.level < level) await this.#await(store.raiseLevel(level))
     const life = this.#life(store)
     for (const log of store.logs()) operations.listen(life, log, this.#liveModel(log))

@@ -1,6 +1,7 @@
 // A simulated machine for the tests of this room, on whose disk a test sees every call and can hold one back.
 
 import { asLeaderEpoch, asLogId, asOffset } from '../../base/brand.ts'
+import { Level } from '../../base/format-level.ts'
 import type { Position } from '../../base/position.ts'
 import type { DiskLane, Disk, DiskFile, OpenMode } from '../../env/disk.ts'
 import type { Env } from '../../env/env.ts'
@@ -125,6 +126,16 @@ export class World {
 
   open(options: Partial<OpenStoreOptions> = {}): Promise<Store> {
     return this.do(this.opening(options))
+  }
+
+  /** By default, at the feature level from which recovery keeps unsealed offset indexes. */
+  async openAtLevel(
+    options: Partial<OpenStoreOptions> = {},
+    level: number = Level.TRIMMED_INDEXES,
+  ): Promise<Store> {
+    const store = await this.open(options)
+    await this.do(store.raiseLevel(level))
+    return store
   }
 
   do<T>(promise: Promise<T>): Promise<T> {
