@@ -19,3 +19,18 @@ test('a least compaction lag above the greatest one that was set before is refus
   assert.equal(await set('10000'), ErrorCode.INVALID_CONFIG)
   assert.equal(await set('5000'), ErrorCode.NONE)
 })
+
+test('the compaction lags are compared exactly up to the largest int64', async () => {
+  const { controller } = await openController()
+  const create = async (name: string, min: string, max?: string) => {
+    const configs = [{ name: 'min.compaction.lag.ms', value: min }]
+    if (max !== undefined) configs.push({ name: 'max.compaction.lag.ms', value: max })
+    const topic = { name, numPartitions: 1, replicationFactor: 1, assignments: [], configs }
+    return (await controller.createTopics([topic]))[0]?.errorCode
+  }
+  assert.equal(await create('a', '9223372036854775807'), ErrorCode.NONE)
+  assert.equal(
+    await create('b', '9223372036854775807', '9223372036854775806'),
+    ErrorCode.INVALID_CONFIG,
+  )
+})

@@ -26,11 +26,11 @@ export interface Clock {
   monotonicMs(): number
 }
 
-/** No timer takes longer, as in Node. */
+/** The longest delay of one of Node's own timers. `Timers` chains them for a longer one. */
 export const TIMER_MS_MAX = 2 ** 31 - 1
 
 export interface Timers {
-  /** Calls `callback` once, not before `delayMs` have passed: at most `TIMER_MS_MAX`, which the caller sees to. */
+  /** Calls `callback` once, not before `delayMs` have passed. Any delay from 0 on is allowed: it may come from a 64-bit config. */
   after(delayMs: number, callback: () => void): Timer
   /** Calls `callback` in a later turn of the event loop, after the I/O events already waiting (as setImmediate). */
   soon(callback: () => void): Timer

@@ -132,3 +132,15 @@ test('entries are Kafka’s: last offset and position of a batch; greatest times
   assert.deepEqual([times.getBigInt64(0), times.getInt32(8)], [9n, 4])
   assert.deepEqual([times.getBigInt64(12), times.getInt32(20)], [12n, 10])
 })
+
+test('a batch more than 2^31 offsets above the base gets no entry', () => {
+  const index = new SegmentIndex(BASE, 0)
+  const list = [0, 1, 2 ** 31, 2 ** 32 + 2].map((relative, i): BatchSummary => {
+    const offset = asOffset(BASE + relative)
+    return { baseOffset: offset, lastOffset: offset, bytes: 100, maxTimestampMs: i }
+  })
+  fill(index, list)
+  index.seal()
+  assert.deepEqual([index.entries, index.timeEntries], [1, 1])
+  assert.deepEqual(index.lookup(list[3]!.baseOffset), { position: 100, lastOffset: BASE + 1 })
+})

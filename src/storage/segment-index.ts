@@ -8,6 +8,7 @@ import { int32At, int64At, putInt32, putInt64, type BatchSummary } from '../reco
 
 export const OFFSET_ENTRY_BYTES = 8
 export const TIME_ENTRY_BYTES = 12
+export const RELATIVE_OFFSET_MAX = 0x7fff_ffff
 
 /** A file position, and what the batch there must be. */
 export interface ScanStart {
@@ -75,11 +76,13 @@ export class SegmentIndex {
   /** Takes in the batch at `position`, which must be `coveredTo`. */
   add(batch: BatchSummary, position: number): void {
     const relative = batch.lastOffset - this.base
-    if (batch.maxTimestampMs > this.#maxTimestampMs) {
+    // One append of copied batches may span more offsets than an entry can name. A scan from the last entry finds those batches.
+    const fits = relative <= RELATIVE_OFFSET_MAX
+    if (fits && batch.maxTimestampMs > this.#maxTimestampMs) {
       this.#maxTimestampMs = batch.maxTimestampMs
       this.#maxTimestampRelative = relative
     }
-    if (this.#bytesSinceEntry > this.#intervalBytes) {
+    if (fits && this.#bytesSinceEntry > this.#intervalBytes) {
       this.#relative.push(relative)
       this.#positions.push(position)
       this.#addTime()

@@ -11,9 +11,9 @@ import type { ExtentRecord } from './journal-record.ts'
 import type { SegmentState } from './log-state.ts'
 import { adjoined, dataOf, firstTimestampOf, type Piece } from './piece.ts'
 import { segmentFile } from './segment-files.ts'
+import { RELATIVE_OFFSET_MAX } from './segment-index.ts'
 import type { LogConfig } from './store.ts'
 
-const RELATIVE_OFFSET_MAX = 0x7fff_ffff
 const FILE_BYTES_MAX = 0x7fff_ffff
 /** A shorter batch is read again as quickly. */
 const REREAD_BYTES_MAX = 4096

@@ -16,16 +16,16 @@ export class NodeClock implements Clock {
 
 export class NodeTimers implements Timers {
   after(delayMs: number, callback: () => void): Timer {
-    assert(delayMs >= 0 && delayMs <= TIMER_MS_MAX, () => `delay ${delayMs}`)
+    assert(delayMs >= 0, () => `delay ${delayMs}`)
     const dueMs = performance.now() + delayMs
     let timeout: NodeJS.Timeout
     // Node counts whole milliseconds and may fire a fraction of one early.
     const fire = (): void => {
       const leftMs = dueMs - performance.now()
       if (leftMs <= 0) callback()
-      else timeout = setTimeout(fire, Math.ceil(leftMs))
+      else timeout = setTimeout(fire, Math.min(Math.ceil(leftMs), TIMER_MS_MAX))
     }
-    timeout = setTimeout(fire, Math.ceil(delayMs))
+    timeout = setTimeout(fire, Math.min(Math.ceil(delayMs), TIMER_MS_MAX))
     return { cancel: () => clearTimeout(timeout) }
   }
 

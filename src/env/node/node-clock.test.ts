@@ -1,0 +1,20 @@
+// Timers for delays that come from 64-bit configs.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { TIMER_MS_MAX } from '../env.ts'
+import { NodeTimers } from './node-clock.ts'
+
+test("a delay beyond the range of Node's timers is waited for in parts", (t) => {
+  let nowMs = 0
+  t.mock.method(performance, 'now', () => nowMs)
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const callback = t.mock.fn()
+  new NodeTimers().after(2 * TIMER_MS_MAX + 5, callback)
+  for (const stepMs of [TIMER_MS_MAX, TIMER_MS_MAX, 5]) {
+    assert.equal(callback.mock.callCount(), 0)
+    nowMs += stepMs
+    t.mock.timers.tick(stepMs)
+  }
+  assert.equal(callback.mock.callCount(), 1)
+})

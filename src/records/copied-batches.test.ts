@@ -1,0 +1,99 @@
+// Batches of another system, with boundary values in every field: what is refused, and how the others are read and compacted.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import fc from 'fast-check'
+import * as header from './batch-header.ts'
+import {
+  copiedBatchesProblem,
+  hasWideTimestamps,
+  uncopyableProblem,
+  withClampedMaxTimestamp,
+} from './copied-batches.ts'
+import { filterBatch } from './filter.ts'
+import { BadBatchError, recordsOf } from './read.ts'
+import {
+  BOUNDARY_VALUES,
+  CHOICES,
+  type ForeignBatch,
+  foreignBatch,
+  NANOSECONDS,
+  nearestSafe,
+  oddBatch,
+} from './testing/boundary-values.ts'
+
+const SEEDED = { seed: 53, numRuns: process.env['EXHAUSTIVE_TESTS'] === undefined ? 300 : 20_000 }
+const boundaryValue = fc.constantFrom(...BOUNDARY_VALUES)
+const oddBatches = fc.array(fc.noBias(fc.nat()), CHOICES).map(oddBatch)
+const RECORD = { timestamp: 5n, key: 0, valueBytes: 1 }
+
+const readBack = (batch: Uint8Array) =>
+  Array.from(recordsOf(batch, 0), ({ offset, timestampMs, exactTimestamp, value }) => ({
+    offset,
+    timestamp: exactTimestamp ?? BigInt(timestampMs),
+    valueBytes: value?.length ?? -1,
+  }))
+
+test('records keep their exact timestamps and their places in the batch, also through compaction', () => {
+  const property = fc.property(oddBatches, fc.nat(3), boundaryValue, (given, removed, horizon) => {
+    const batch = foreignBatch(given)
+    const isAppendTime = header.isLogAppendTimeAt(batch, 0)
+    const expected = given.records.map(({ timestamp, valueBytes }, offset) => ({
+      offset,
+      timestamp: isAppendTime ? header.bigInt64At(batch, header.MAX_TIMESTAMP_AT) : timestamp,
+      valueBytes: Math.max(valueBytes, -1),
+    }))
+    assert.equal(copiedBatchesProblem(batch, 0), undefined)
+    assert.deepEqual(readBack(batch), expected)
+    const isKept = ({ offset }: { readonly offset: number }): boolean => offset !== removed
+    const left = filterBatch(batch, 0, isKept, nearestSafe(horizon)).batch
+    assert.deepEqual(left === undefined ? [] : readBack(left), expected.filter(isKept))
+  })
+  fc.assert(property, SEEDED)
+})
+
+test('a maximum timestamp is clamped to what storage can hold, and no other field changes', () => {
+  const property = fc.property(oddBatches, boundaryValue, (given, maxTimestamp) => {
+    const batch = foreignBatch({ ...given, maxTimestamp })
+    const clamped = Math.max(-1, nearestSafe(maxTimestamp))
+    assert.equal(header.maxTimestampAt(batch, 0), clamped)
+    const expected = foreignBatch({ ...given, maxTimestamp: BigInt(clamped) })
+    assert.deepEqual(withClampedMaxTimestamp(batch), expected)
+    assert.equal(header.bigInt64At(batch, header.MAX_TIMESTAMP_AT), maxTimestamp)
+  })
+  fc.assert(property, SEEDED)
+})
+
+test('what no log can hold is refused with its exact values', () => {
+  const transactional = header.TRANSACTIONAL_BIT
+  const cases: readonly (readonly [Partial<ForeignBatch>, RegExp])[] = [
+    [{ baseOffset: 2n ** 63n - 1n }, /offset 9223372036854775807 lies outside/],
+    [{ baseOffset: 2n ** 52n }, /lies outside/],
+    [{ baseOffset: -1n }, /lies outside/],
+    [{ lastOffsetDelta: -1 }, /negative last offset delta/],
+    [{ recordCount: -1 }, /negative record count/],
+    [{ attributes: transactional, producerId: 2n ** 53n + 1n }, /producer id 9007199254740993/],
+    [{ attributes: transactional }, /producer id -1/],
+    [{ attributes: header.CONTROL_BIT, producerId: 1n }, /nor its marker/],
+  ]
+  for (const [fields, reason] of cases) {
+    assert.match(uncopyableProblem(foreignBatch({ records: [RECORD], ...fields }), 0) ?? '', reason)
+  }
+  const last = foreignBatch({ records: [RECORD], baseOffset: 2n ** 52n - 1n })
+  assert.equal(uncopyableProblem(last, 0), undefined)
+})
+
+test('a record is never read at a rounded offset', () => {
+  const batch = foreignBatch({ records: [RECORD], baseOffset: 2n ** 53n + 1n })
+  assert.throws(() => readBack(batch), BadBatchError)
+})
+
+test('a wide timestamp is found in any record of a compressed batch', () => {
+  const ordinary = foreignBatch({ records: [RECORD, RECORD] })
+  const records = [RECORD, { ...RECORD, timestamp: -NANOSECONDS }]
+  assert.equal(hasWideTimestamps(ordinary), false)
+  assert.equal(
+    hasWideTimestamps(Buffer.concat([ordinary, foreignBatch({ records, codec: 'lz4' })])),
+    true,
+  )
+})

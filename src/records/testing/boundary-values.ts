@@ -1,0 +1,106 @@
+// Test support: the 64-bit values at which arithmetic with numbers goes wrong, and batches with any header fields.
+
+import * as header from '../batch-header.ts'
+import { sealBatch } from '../build.ts'
+import { type Codec, codecId, CODECS, compress } from '../codecs.ts'
+import { wideVarlong } from '../varint.ts'
+
+export const NANOSECONDS = 1_700_000_000_123_456_789n
+
+const around = (bits: bigint): bigint[] => [-2n, -1n, 0n, 1n].map((step) => (1n << bits) + step)
+
+export const BOUNDARY_VALUES: readonly bigint[] = [
+  ...[0n, 31n, 32n, 52n, 53n, 62n, 63n].flatMap(around).flatMap((value) => [value, -value]),
+  NANOSECONDS,
+  // Just beyond the range of a Date.
+  8_640_000_000_000_001n,
+].filter((value) => BigInt.asIntN(64, value) === value)
+
+export const nearestSafe = (value: bigint): number =>
+  Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number(value), Number.MAX_SAFE_INTEGER))
+
+export interface ForeignRecord {
+  readonly timestamp: bigint
+  /** By default, its index. */
+  readonly offsetDelta?: number | undefined
+  /** One byte. */
+  readonly key: number
+  /** Negative for a null; else the value is so many zeros. */
+  readonly valueBytes: number
+}
+
+export interface ForeignBatch {
+  /** At least one. */
+  readonly records: readonly ForeignRecord[]
+  readonly baseOffset?: bigint
+  readonly lastOffsetDelta?: number
+  readonly recordCount?: number
+  readonly maxTimestamp?: bigint | undefined
+  readonly producerId?: bigint | undefined
+  readonly producerEpoch?: number
+  readonly baseSequence?: number
+  /** Without the codec. */
+  readonly attributes?: number
+  readonly codec?: Codec
+}
+
+/** A batch as another system may have stored it, with a valid CRC. */
+export function foreignBatch(batch: ForeignBatch): Uint8Array {
+  const { records, codec = 'none' } = batch
+  const base = records[0]!.timestamp
+  const payload = records.map(({ timestamp, offsetDelta, key, valueBytes }, index) => {
+    const body = Buffer.concat([
+      Uint8Array.of(0),
+      wideVarlong(BigInt.asIntN(64, timestamp - base)),
+      wideVarlong(BigInt(offsetDelta ?? index)),
+      Uint8Array.of(2, key),
+      wideVarlong(BigInt(valueBytes)),
+      // The value, and the number of headers.
+      new Uint8Array(Math.max(valueBytes, 0) + 1),
+    ])
+    return Buffer.concat([wideVarlong(BigInt(body.length)), body])
+  })
+  const head = Buffer.alloc(header.BATCH_HEADER_BYTES)
+  head.writeBigInt64BE(batch.baseOffset ?? 0n, header.BASE_OFFSET_AT)
+  head[header.MAGIC_AT] = header.MAGIC_V2
+  head.writeInt16BE((batch.attributes ?? 0) | codecId(codec), header.ATTRIBUTES_AT)
+  head.writeInt32BE(batch.lastOffsetDelta ?? records.length - 1, header.LAST_OFFSET_DELTA_AT)
+  head.writeBigInt64BE(base, header.BASE_TIMESTAMP_AT)
+  const largest = records.reduce(
+    (most, { timestamp }) => (timestamp > most ? timestamp : most),
+    base,
+  )
+  head.writeBigInt64BE(batch.maxTimestamp ?? largest, header.MAX_TIMESTAMP_AT)
+  head.writeBigInt64BE(batch.producerId ?? -1n, header.PRODUCER_ID_AT)
+  head.writeInt16BE(batch.producerEpoch ?? -1, header.PRODUCER_EPOCH_AT)
+  head.writeInt32BE(batch.baseSequence ?? -1, header.BASE_SEQUENCE_AT)
+  head.writeInt32BE(batch.recordCount ?? records.length, header.RECORD_COUNT_AT)
+  return sealBatch(head, compress(codec, Buffer.concat(payload)))
+}
+
+const INT32_BOUNDARIES = [-(2 ** 31), -2, -1, 0, 1, 2 ** 31 - 1]
+
+/** A batch outside any transaction, with a boundary value or its default in each field. `choices`: natural numbers, see `CHOICES`. */
+export function oddBatch(choices: readonly number[]): ForeignBatch {
+  let next = 0
+  const pick = <T>(values: readonly T[]): T => values[choices[next++]! % values.length]!
+  const maybe = <T>(values: readonly T[]): T | undefined =>
+    pick([false, true]) ? pick(values) : undefined
+  return {
+    records: Array.from({ length: pick([1, 2, 3, 4]) }, () => ({
+      timestamp: pick(BOUNDARY_VALUES),
+      offsetDelta: maybe(INT32_BOUNDARIES),
+      key: pick([0, 1, 2, 3, 4, 5]),
+      valueBytes: pick([0, 300, -1, -7]),
+    })),
+    maxTimestamp: maybe(BOUNDARY_VALUES),
+    producerId: maybe(BOUNDARY_VALUES),
+    producerEpoch: pick([-1, 0, 32_767, -32_768]),
+    baseSequence: pick(INT32_BOUNDARIES),
+    attributes: pick([0, header.TIMESTAMP_TYPE_BIT, header.DELETE_HORIZON_BIT, 0x7f80]),
+    codec: pick(CODECS),
+  }
+}
+
+/** How many choices `oddBatch` needs, as constraints of a generated array. */
+export const CHOICES = { minLength: 29, maxLength: 29 }
