@@ -2,9 +2,11 @@
 // end of a stream, and each call creates a decoder and an output chunk: for tiny streams, that costs far more than decoding them.
 // Node has no public way to keep a decoder between synchronous calls, so this uses its handle, as npm's `minizlib` does.
 
-import type { InflateRaw, ZstdDecompress } from 'node:zlib'
+import type { createInflateRaw, createZstdDecompress } from 'node:zlib'
 import { assert } from '../base/assert.ts'
 import { tooLarge } from './codec-fault.ts'
+
+type Stream = ReturnType<typeof createInflateRaw | typeof createZstdDecompress>
 
 interface Engine {
   readonly _handle: {
@@ -25,7 +27,7 @@ interface Engine {
 const FIRST_OUTPUT_BYTES = 4096
 
 export class StreamDecoder {
-  readonly #stream: InflateRaw | ZstdDecompress
+  readonly #stream: Stream
   readonly #finish: number
   readonly #bytesMax: number
   #output: Uint8Array = Buffer.allocUnsafe(FIRST_OUTPUT_BYTES)
@@ -33,7 +35,7 @@ export class StreamDecoder {
 
   /** `finish`: the codec's flush mode for the end of the input. `bytesMax`: of all streams together. */
   constructor(
-    stream: InflateRaw | ZstdDecompress,
+    stream: Stream,
     { finish, bytesMax }: { readonly finish: number; readonly bytesMax: number },
   ) {
     this.#stream = stream
