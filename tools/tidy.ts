@@ -119,7 +119,11 @@ const layers: Rule = {
 }
 
 /** Without imports, and without the world: whoever types in a browser is understood as at a terminal. */
-const sharedWithBrowsers: readonly string[] = ['src/base/point-in-time.ts', 'src/admin/api-path.ts']
+const sharedWithBrowsers: readonly string[] = [
+  'src/base/point-in-time.ts',
+  'src/base/primitive-formats.ts',
+  'src/admin/api-path.ts',
+]
 /** The shapes of the HTTP API, of which types alone may be imported: nothing of the server gets into the page. */
 const typesForBrowsers: readonly string[] = [
   'src/admin/api/operation.ts',

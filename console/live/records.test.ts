@@ -13,6 +13,8 @@ const search: Search = {
   at: '',
   isolation: '',
   jsonIn: '',
+  keyFormat: '',
+  valueFormat: '',
   key: '',
   contains: '',
   headerKey: '',
@@ -134,4 +136,13 @@ test('a live list has no gap: what is left out can be read as older records', as
   assert.equal(offsets(live).at(-1), 101)
   await live.more()
   assert.partialDeepStrictEqual(asked.at(-1), { before: '0:101' })
+})
+
+test('the untested records of the newest page and of older ones are summed', async () => {
+  const untested = { encoded: 0, binaryKeys: 2, binaryValues: 0, binaryHeaders: 0 }
+  const page = { atEnd: true, undecoded: 1, untested }
+  const { reader: newest } = reader({ from: 'newest', key: '7' }, [{ ...page, older: '0:5' }, page])
+  await newest.more()
+  await newest.more()
+  assert.partialDeepStrictEqual(newest.state.value, { undecoded: 2, untested: { binaryKeys: 4 } })
 })

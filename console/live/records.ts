@@ -2,6 +2,8 @@
 
 import { ApiError, type Api, type Asked } from '../api/client.ts'
 import type { RecordPage, RecordRow } from '../api/types.ts'
+import type { PrimitiveFormat } from '../../src/base/primitive-formats.ts'
+import { NO_COUNTS, type ScanCounts, withPage } from './scan-counts.ts'
 import { readTime } from '../words/when.ts'
 import { Cell } from './cell.ts'
 
@@ -27,17 +29,17 @@ export interface Search extends Readonly<Record<(typeof RECORD_FILTERS)[number],
   readonly isolation: '' | 'read_uncommitted'
   /** Where `jsonPath` looks. Empty: in the value. */
   readonly jsonIn: '' | 'key'
+  /** Empty: text, or the schema that the bytes name. */
+  readonly keyFormat: '' | PrimitiveFormat
+  readonly valueFormat: '' | PrimitiveFormat
 }
 
-export interface Reading {
+export interface Reading extends ScanCounts {
   /** In the order of the search: newest first, or oldest first. */
   readonly records: readonly RecordRow[]
   readonly busy: boolean
   /** The topic has records beyond the end of the list, which `more` reads. */
   readonly hasMore: boolean
-  readonly scanned: number
-  /** Scanned records that the filters saw undecoded. */
-  readonly undecoded: number
   readonly error: ApiError | undefined
   /** While following: nothing is added, so that what is being read does not move. */
   readonly paused: boolean
@@ -78,8 +80,7 @@ export class RecordReader {
     records: [],
     busy: true,
     hasMore: false,
-    scanned: 0,
-    undecoded: 0,
+    ...NO_COUNTS,
     error: undefined,
     paused: false,
     waiting: 0,
@@ -197,7 +198,7 @@ export class RecordReader {
 
   #restart(page: RecordPage): void {
     this.#next = page.next
-    this.#change({ scanned: page.scanned, error: undefined })
+    this.#change({ ...withPage(NO_COUNTS, page), error: undefined })
     this.#keep({ records: page.records.toReversed(), older: offsetsOf(page.older) })
     if (!page.atEnd) throw new ApiError(0, 'INCOMPLETE', INCOMPLETE)
   }
@@ -213,21 +214,17 @@ export class RecordReader {
     this.#change({ records, hasMore: older.size > 0, waiting: 0 })
   }
 
-  #count({ scanned, undecoded = 0 }: RecordPage): void {
-    const before = this.state.value
-    this.#change({
-      scanned: before.scanned + scanned,
-      undecoded: before.undecoded + undecoded,
-      error: undefined,
-    })
+  #count(page: RecordPage): void {
+    this.#change({ ...withPage(this.state.value, page), error: undefined })
   }
 
   #ask(start: Start): Promise<RecordPage> {
-    const { topic: name, isolation, jsonIn } = this.#search
+    const { topic: name, isolation, jsonIn, keyFormat, valueFormat } = this.#search
+    const formats = { ...(keyFormat && { keyFormat }), ...(valueFormat && { valueFormat }) }
     const asked = { name, ...start, ...filtersOf(this.#search), ...(isolation && { isolation }) }
     return this.#api.get(
       '/topics/{name}/records',
-      { ...asked, ...(jsonIn && { jsonIn }), decode: 'true' },
+      { ...asked, ...formats, ...(jsonIn && { jsonIn }), decode: 'true' },
       this.#gone.signal,
     )
   }

@@ -1,4 +1,4 @@
-// The schema of a decoded key or value, or why it was not decoded.
+// The schema or format of a decoded key or value, or why it was not decoded.
 
 import type { RecordRow } from '../api/types.ts'
 import { href } from '../live/route.ts'
@@ -9,10 +9,12 @@ export function SchemaNote(props: {
   readonly decoded: RecordRow['valueDecoded']
 }) {
   if (props.decoded === undefined) return null
-  const { id, guid, type, subject, version, message, error } = props.decoded
+  const { id, guid, format, type, subject, version, message, error } = props.decoded
   return (
     <div>
-      <dt>{props.label}</dt>
+      <dt>
+        {props.label} {format === undefined ? 'schema' : 'format'}
+      </dt>
       <dd>
         {type !== undefined && <span class="badge">{type}</span>}
         {subject !== undefined && (
@@ -23,7 +25,7 @@ export function SchemaNote(props: {
             {', '}
           </>
         )}
-        {id === undefined ? `GUID ${guid}` : `id ${id}`}
+        {format ?? (id === undefined ? `GUID ${guid}` : `id ${id}`)}
         {message !== undefined && `, message ${message}`}
         {error !== undefined && (
           <>

@@ -1,8 +1,9 @@
 // Saves the records that are shown as a file.
 
+import { useState } from 'preact/hooks'
 import type { RecordRow } from '../api/types.ts'
 import { download } from '../live/download.ts'
-import { csvLines, jsonLines } from '../words/export.ts'
+import { csvLines, jsonLines, undecoded } from '../words/export.ts'
 
 const formats = [
   { label: 'JSON lines', extension: 'jsonl', type: 'application/x-ndjson', linesOf: jsonLines },
@@ -15,14 +16,31 @@ export function ExportRecords(props: {
   readonly records: readonly RecordRow[]
 }) {
   const { topic, records } = props
+  const [isRaw, setRaw] = useState(false)
+  const hasDecoded = records.some(
+    (one) => (one.keyDecoded?.json ?? one.valueDecoded?.json) !== undefined,
+  )
   return (
     <span class="export">
+      {hasDecoded && (
+        <label class="check">
+          <input
+            type="checkbox"
+            checked={isRaw}
+            onChange={(event) => setRaw(event.currentTarget.checked)}
+          />
+          Export raw bytes
+        </label>
+      )}
       {formats.map(({ label, extension, type, linesOf }) => (
         <button
           key={extension}
           type="button"
           onClick={() =>
-            download(`${topic}.${extension}`, new Blob(linesOf(topic, records), { type }))
+            download(
+              `${topic}.${extension}`,
+              new Blob(linesOf(topic, isRaw ? records.map(undecoded) : records), { type }),
+            )
           }
         >
           Export {label}

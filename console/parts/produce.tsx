@@ -2,35 +2,53 @@
 
 import { useState } from 'preact/hooks'
 import { useApp } from '../live/app.ts'
+import type { Search } from '../live/records.ts'
 import { Field, FormDialog } from './dialog.tsx'
 import { type Pair, Pairs } from './pairs.tsx'
 import { PartitionSelect } from './partition-select.tsx'
+import { EncodingFields, useEncodings } from './produce-encoding.tsx'
 
 export function Produce(props: {
-  readonly topic: string
+  readonly search: Search
   readonly onWritten: () => void
   readonly onClose: () => void
 }) {
-  const { topic, onWritten, onClose } = props
+  const { search, onWritten, onClose } = props
+  const { topic } = search
   const { api, done } = useApp()
   const [key, setKey] = useState('')
   const [value, setValue] = useState('')
   const [chosen, setChosen] = useState('')
   const [headers, setHeaders] = useState<readonly Pair[]>([])
   const [isTombstone, setTombstone] = useState(false)
+  const encodings = useEncodings(search)
   const produce = async (): Promise<void> => {
-    const { partition, offset } = await api.send('POST', '/topics/{name}/records', {
+    const {
+      partition,
+      offset,
+      warnings = [],
+    } = await api.send('POST', '/topics/{name}/records', {
       name: topic,
       ...(chosen === '' ? {} : { partition: Number(chosen) }),
       key: key === '' ? null : key,
       value: isTombstone ? null : value,
       headers,
+      ...encodings.requestFields,
     })
-    done.say(`Produced to partition ${partition} at offset ${offset}.`)
+    done.say(
+      [`Produced to partition ${partition} at offset ${offset}.`, ...warnings].join(' Warning: '),
+    )
     onWritten()
   }
   return (
-    <FormDialog title={`Produce to ${topic}`} action="Produce" wide act={produce} onClose={onClose}>
+    <FormDialog
+      title={`Produce to ${topic}`}
+      action="Produce"
+      wide
+      ready={encodings.isReady}
+      act={produce}
+      onClose={onClose}
+    >
       <Field label="Key" help="Leave it empty for a null key.">
         <input autofocus value={key} onInput={(event) => setKey(event.currentTarget.value)} />
       </Field>
@@ -42,6 +60,7 @@ export function Produce(props: {
           onInput={(event) => setValue(event.currentTarget.value)}
         />
       </Field>
+      <EncodingFields encodings={encodings} given={{ key: key !== '', value: !isTombstone }} />
       <label class="check">
         <input
           type="checkbox"

@@ -29,8 +29,8 @@ export function RecordDetail({ record }: { readonly record: RecordRow }) {
           </dd>
           {key !== null && <Copy key={form} label="Copy key" text={whole(key, form === 'hex')} />}
         </div>
-        <SchemaNote label="Key schema" decoded={keyDecoded} />
-        <SchemaNote label="Value schema" decoded={valueDecoded} />
+        <SchemaNote label="Key" decoded={keyDecoded} />
+        <SchemaNote label="Value" decoded={valueDecoded} />
         {headers.map((header, i) => (
           <div key={i}>
             <dt>

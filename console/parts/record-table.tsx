@@ -73,7 +73,7 @@ function Line(props: {
         >
           <Icon name="open" />
         </button>
-        <Time atMs={record.timestampMs} />
+        <Time record={record} />
       </td>
       <td class="number">{record.partition}</td>
       <td class="number">{count(record.offset)}</td>
@@ -87,11 +87,11 @@ function Line(props: {
   )
 }
 
-function Time({ atMs }: { readonly atMs: number }) {
+function Time({ record }: { readonly record: RecordRow }) {
+  const { timestampMs: atMs, exactTimestamp } = record
   if (atMs === NO_TIMESTAMP) return <i class="quiet">none</i>
-  // A producer may set any 64-bit number. The API reports one beyond 2^53 as the nearest safe integer.
-  if (Math.abs(atMs) >= Number.MAX_SAFE_INTEGER) return <>beyond {atMs} ms</>
-  if (Number.isNaN(new Date(atMs).getTime())) return <>{atMs} ms</>
+  // A producer may set any 64-bit number.
+  if (Number.isNaN(new Date(atMs).getTime())) return <>{exactTimestamp ?? atMs} ms</>
   const [date, time] = moment(atMs).split(' ')
   return (
     <>

@@ -3,6 +3,7 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
 import type { Search } from '../live/records.ts'
 import { readTime } from '../words/when.ts'
+import { FormatSelect } from './formats.tsx'
 import { PartitionSelect } from './partition-select.tsx'
 import { Search as SearchField } from './search.tsx'
 import { TimeInput } from './time-input.tsx'
@@ -13,8 +14,8 @@ const FILTER_FIELDS = [
   ['key', 'Key', 'Key'],
   ['headerKey', 'Header name', 'Header name'],
   ['headerValue', 'Header value', 'Header value'],
-  ['jsonPath', 'JSON field', 'JSON field: a.b[0]'],
-  ['jsonValue', 'JSON field value', 'JSON field value'],
+  ['jsonPath', 'JSON field', 'JSON field: a.b'],
+  ['jsonValue', 'JSON field value', 'Its value, >100'],
 ] as const
 
 export function SearchForm(props: {
@@ -85,6 +86,8 @@ export function SearchForm(props: {
             <option value="key">Field of the key</option>
           </select>
         )}
+        <FormatSelect part="key" search={search} find={find} />
+        <FormatSelect part="value" search={search} find={find} />
       </div>
     </>
   )

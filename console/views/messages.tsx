@@ -6,6 +6,7 @@ import { isFiltered, RecordReader, type Search } from '../live/records.ts'
 import { changeQuery, href } from '../live/route.ts'
 import { useCell } from '../live/use-cell.ts'
 import { ExportRecords } from '../parts/export-records.tsx'
+import { FormatNote, formatOf } from '../parts/formats.tsx'
 import { HeldBackNotice } from '../parts/held-back.tsx'
 import { Page } from '../parts/page.tsx'
 import { Produce } from '../parts/produce.tsx'
@@ -14,6 +15,7 @@ import { SearchForm } from '../parts/search-form.tsx'
 import { Caveat, Empty, Problem } from '../parts/state.tsx'
 import { TopicChoice } from '../parts/topic-choice.tsx'
 import { count, many } from '../words/format.ts'
+import { untestedNotes } from '../words/untested.ts'
 import type { ViewProps } from './views.ts'
 
 const starts = ['newest', 'oldest', 'offset', 'time'] as const
@@ -35,7 +37,20 @@ export function Messages({ path, query }: ViewProps) {
   const start = starts.find((one) => one === from) ?? 'newest'
   const isolation = query['isolation'] === 'read_uncommitted' ? 'read_uncommitted' : ''
   const jsonIn = query['jsonIn'] === 'key' ? 'key' : ''
-  const search: Search = { topic, partition, from: start, at, isolation, jsonIn, ...filters }
+  const formats = {
+    keyFormat: formatOf(query['keyFormat']),
+    valueFormat: formatOf(query['valueFormat']),
+  }
+  const search: Search = {
+    topic,
+    partition,
+    from: start,
+    at,
+    isolation,
+    jsonIn,
+    ...filters,
+    ...formats,
+  }
   const find = (changed: Partial<Search>): void => changeQuery(['messages', topic], changed)
   return (
     <Page
@@ -61,10 +76,10 @@ export function Messages({ path, query }: ViewProps) {
           consumers do not receive.
         </Caveat>
       )}
-      <Found key={`${JSON.stringify(search)}${written}`} search={search} />
+      <Found key={`${JSON.stringify(search)}${written}`} search={search} find={find} />
       {writing && (
         <Produce
-          topic={topic}
+          search={search}
           onWritten={() => setWritten(written + 1)}
           onClose={() => setWriting(false)}
         />
@@ -73,12 +88,15 @@ export function Messages({ path, query }: ViewProps) {
   )
 }
 
-function Found({ search }: { readonly search: Search }) {
+function Found(props: {
+  readonly search: Search
+  readonly find: (changed: Partial<Search>) => void
+}) {
+  const { search, find } = props
   const { api } = useApp()
   const reader = useMemo(() => new RecordReader(api, search), [])
-  const { records, busy, hasMore, scanned, undecoded, error, paused, waiting } = useCell(
-    reader.state,
-  )
+  const reading = useCell(reader.state)
+  const { records, busy, hasMore, scanned, field, error, paused, waiting } = reading
   const newest = search.from === 'newest'
   const filtered = isFiltered(search)
   const rest = newest ? 'older' : 'newer'
@@ -111,11 +129,11 @@ function Found({ search }: { readonly search: Search }) {
         )}
       </div>
       {error !== undefined && <Caveat>This list may be incomplete: {error.message}</Caveat>}
-      {undecoded > 0 && (
-        <Caveat>
-          {many(undecoded, 'message')} could not be decoded, so the filters saw only the raw bytes.
-        </Caveat>
-      )}
+      {untestedNotes(search, reading).map((note, i) => (
+        <Caveat key={i}>{note}</Caveat>
+      ))}
+      <FormatNote part="key" search={search} find={find} records={records} />
+      <FormatNote part="value" search={search} find={find} records={records} />
       {records.length > 0 && (
         <div
           onPointerEnter={({ pointerType }) => reader.hold(newest && pointerType === 'mouse')}
@@ -125,7 +143,7 @@ function Found({ search }: { readonly search: Search }) {
         </div>
       )}
       {records.length === 0 && !busy && (
-        <Nothing filtered={filtered} newest={newest} hasMore={hasMore} />
+        <Nothing filtered={filtered} newest={newest} hasMore={hasMore} example={field?.example} />
       )}
       {hasMore && !busy && (
         <nav class="pager" aria-label="More messages">
@@ -142,12 +160,20 @@ function Nothing(props: {
   readonly filtered: boolean
   readonly newest: boolean
   readonly hasMore: boolean
+  readonly example: string | undefined
 }) {
-  const { filtered, newest, hasMore } = props
+  const { filtered, newest, hasMore, example } = props
   if (filtered) {
     return (
       <Empty title={hasMore ? 'None of the newest messages matches' : 'No message matches'}>
-        Keys, headers and JSON fields must match exactly. The text search is case-sensitive.
+        Keys, headers and JSON fields must match exactly. The text search is case-sensitive, and
+        covers keys and values.
+        {example !== undefined && (
+          <>
+            {' '}
+            In one message, the JSON field is <bdi>{example}</bdi>.
+          </>
+        )}
       </Empty>
     )
   }

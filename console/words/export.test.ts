@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { recordJson } from '../../src/admin/api/record-json.ts'
 import { asOffset } from '../../src/base/brand.ts'
 import { recordFromJson } from '../../src/cli/record-text.ts'
-import { csvLines, jsonLines } from './export.ts'
+import { csvLines, jsonLines, undecoded } from './export.ts'
 
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1')
 const blank = {
@@ -74,4 +74,22 @@ test('CSV quotes all text, and guards what a spreadsheet would run or round', ()
   }
   const base64 = csvLines('-t', [recordJson({ ...blank, key: bytes('\xf8') })])[1]
   assert.match(base64 ?? '', /^"'-t",.*,"'\+A==",.*,base64,null\r\n$/)
+})
+
+test('decoded keys and values are exported as they are shown, unless the raw bytes are wanted', () => {
+  const json = '{"id":9007199254740993}'
+  const record = {
+    ...recordJson({ ...blank, key: bytes('\0\0\0\x07'), value: bytes('\0\0\0\0\x01\x02') }),
+    keyDecoded: { format: 'int32', json: '7' },
+    valueDecoded: { id: 1, type: 'AVRO', subject: 't-value', version: 1, json },
+  } as const
+  const decoded = `"key":7,"keyFormat":"int32","value":${json},"valueSchema":{"id":1,"type":"AVRO"}}\n`
+  assert.ok(jsonLines('t', [record])[0]!.endsWith(decoded))
+  assert.ok(
+    csvLines('t', [record])[1]!.endsWith(',"7","{""id"":9007199254740993}","",int32,json\r\n'),
+  )
+  assert.match(
+    jsonLines('t', [undecoded(record)])[0]!,
+    /"keyBase64":"AAAABw==","valueBase64":"AAAAAAEC"/,
+  )
 })

@@ -1,19 +1,46 @@
-// Records as a file: JSON lines, which keep every byte, and CSV, which is safe to open in a spreadsheet.
+// Records as a file: JSON lines, which `chronik produce` reads, and CSV, which is safe to open in a spreadsheet.
 
 import type { Data, RecordRow } from '../api/types.ts'
 import { bytesOf } from './data.ts'
 
-/** In the format of `chronik consume --json`, which `chronik produce --json` reads. */
+type Part = 'key' | 'value'
+
+/** The record without what was decoded, so that an export has its exact bytes. */
+export function undecoded({
+  keyDecoded: _key,
+  valueDecoded: _value,
+  ...raw
+}: RecordRow): RecordRow {
+  return raw
+}
+
+/** In the format of `chronik consume --json --decode`, which `chronik produce --json` reads. */
 export function jsonLines(topic: string, records: readonly RecordRow[]): string[] {
-  return records.map(({ partition, offset, timestampMs, key, value, headers }) => {
-    const fields = {
-      ...{ topic, partition, offset, timestamp: timestampMs },
-      ...contentField('key', key),
-      ...contentField('value', value),
-      ...headersField(headers),
-    }
-    return `${JSON.stringify(fields)}\n`
+  return records.map((record) => {
+    const { partition, offset, timestampMs: timestamp, exactTimestamp, headers } = record
+    const members = [
+      membersOf({ topic, partition, offset, timestamp, exactTimestamp }),
+      partMembers(record, 'key'),
+      partMembers(record, 'value'),
+      ...(headers.length === 0 ? [] : [membersOf(headersField(headers))]),
+    ]
+    return `{${members.join()}}\n`
   })
+}
+
+const membersOf = (object: object): string => JSON.stringify(object).slice(1, -1)
+
+/** The decoded JSON is inserted as text, which keeps its numbers exact. */
+function partMembers(record: RecordRow, part: Part): string {
+  const { json, error, format, id, guid, type, message } = record[`${part}Decoded`] ?? {}
+  if (json === undefined) {
+    return membersOf({ ...contentField(part, record[part]), [`${part}Error`]: error })
+  }
+  const about =
+    format === undefined
+      ? { [`${part}Schema`]: { id, guid, type, message } }
+      : { [`${part}Format`]: format }
+  return `"${part}":${json},${membersOf(about)}`
 }
 
 function contentField(name: string, data: Data): Readonly<Record<string, string | null>> {
@@ -41,32 +68,46 @@ const COLUMNS = 'topic,partition,offset,timestamp,key,value,headers,key_encoding
 /** Without it, Excel does not read the file as UTF-8. */
 const BYTE_ORDER_MARK = '\ufeff'
 
-/** RFC 4180. The encoding columns say `text`, `base64` or `null`. */
+/** RFC 4180. The encoding columns say `text`, `base64`, `null`, `json` for what a schema decoded, or the name of a format. */
 export function csvLines(topic: string, records: readonly RecordRow[]): string[] {
-  const rows = records.map(({ partition, offset, timestampMs, key, value, headers }) => [
-    textCell(topic),
-    partition,
-    offset,
-    timeCell(timestampMs),
-    textCell(contentOf(key)),
-    textCell(contentOf(value)),
-    textCell(headers.length === 0 ? '' : JSON.stringify(headersField(headers))),
-    encodingOf(key),
-    encodingOf(value),
-  ])
+  const rows = records.map((record) => {
+    const { partition, offset, headers } = record
+    const [key, value] = [cellOf(record, 'key'), cellOf(record, 'value')]
+    return [
+      textCell(topic),
+      partition,
+      offset,
+      timeCell(record),
+      textCell(key.content),
+      textCell(value.content),
+      textCell(headers.length === 0 ? '' : JSON.stringify(headersField(headers))),
+      key.encoding,
+      value.encoding,
+    ]
+  })
   return [`${BYTE_ORDER_MARK}${COLUMNS}\r\n`, ...rows.map((cells) => `${cells.join(',')}\r\n`)]
 }
 
-const contentOf = (data: Data): string =>
-  data === null ? '' : 'text' in data ? data.text : data.base64
+function cellOf(
+  record: RecordRow,
+  part: Part,
+): { readonly content: string; readonly encoding: string } {
+  const data = record[part]
+  const { json, format } = record[`${part}Decoded`] ?? {}
+  if (json !== undefined && format === undefined) return { content: json, encoding: 'json' }
+  if (json !== undefined) return { content: json.replaceAll('"', ''), encoding: format! }
+  if (data === null) return { content: '', encoding: 'null' }
+  return 'text' in data
+    ? { content: data.text, encoding: 'text' }
+    : { content: data.base64, encoding: 'base64' }
+}
 
-const encodingOf = (data: Data): string =>
-  data === null ? 'null' : 'text' in data ? 'text' : 'base64'
-
-function timeCell(timestampMs: number): string {
+function timeCell({ timestampMs, exactTimestamp }: RecordRow): string {
   if (timestampMs === -1) return ''
   const date = new Date(timestampMs)
-  return Number.isNaN(date.getTime()) ? textCell(String(timestampMs)) : date.toISOString()
+  return Number.isNaN(date.getTime())
+    ? textCell(exactTimestamp ?? String(timestampMs))
+    : date.toISOString()
 }
 
 /** What a spreadsheet would run as a formula; the full-width signs count in East Asian locales. */

@@ -7,18 +7,21 @@ import type { Isolation } from '../client/consumer-options.ts'
 import { offsetsOfLast } from '../client/last-records.ts'
 import { offsetsOfLastUncommitted } from '../client/last-uncommitted.ts'
 import type { StartFrom, TopicPartition } from '../client/partition-offsets.ts'
+import type { RecordPart } from '../schemas/records/decoder.ts'
 import { wholeNumber } from '../base/given-values.ts'
 import { type AccessOptions, timeMs, timeoutMsOf } from './cluster-access.ts'
 import type { AdminAccess } from './admin-client.ts'
 import type { ConsumeDecoding } from './consume/decoding.ts'
-import { whereFilter, type WhereOptions } from './consume/where.ts'
+import { ConsumeFormats } from './consume/formats.ts'
+import { WhereFilter, type WhereOptions } from './consume/where.ts'
 import type { DataWorld } from './data-world.ts'
 import { Failure, usage } from '../base/failure.ts'
+import { type FormatOptions, separatorOf } from './format-options.ts'
 import { parseTemplate, render } from './record-template.ts'
 import { lineFromRecord, type PrintedRecord } from './record-text.ts'
 import { suggested } from './suggestion.ts'
 
-export interface ConsumeOptions extends AccessOptions, AdminAccess, WhereOptions {
+export interface ConsumeOptions extends AccessOptions, AdminAccess, WhereOptions, FormatOptions {
   readonly decode?: boolean
   readonly rawKeys?: boolean
   readonly regex?: boolean
@@ -65,8 +68,9 @@ export interface Plan {
   readonly group: string | undefined
   readonly share: SharePlan | undefined
   readonly isolation: Isolation
-  readonly decoding?: ConsumeDecoding
-  readonly matches: (record: PrintedRecord) => boolean
+  readonly decoding?: ConsumeDecoding | undefined
+  readonly formats: ConsumeFormats
+  readonly where: WhereFilter
   readonly print: (record: PrintedRecord) => Uint8Array
   readonly quiet: boolean
   readonly timeoutMs: number
@@ -89,18 +93,32 @@ export function planOf(topics: readonly string[], given: ConsumeOptions, world: 
     topics: [...new Set(topics)],
     regex: given.regex === true,
     from,
-    partitions,
+    partitions: partitions && [...new Set(partitions)],
     max: given.max === undefined ? Infinity : wholeNumber(given.max, '--max', 1),
     untilEnd: given.untilEnd === true,
     group,
     share: shareOf(given, world),
     isolation:
       given.uncommitted === true ? 'read_uncommitted' : (given.isolationLevel ?? 'read_committed'),
-    matches: whereFilter(given),
+    formats: new ConsumeFormats(
+      world,
+      { key: given.keyFormat, value: given.valueFormat },
+      hintedParts(given),
+    ),
+    where: new WhereFilter(given),
     print: printerOf(given),
     quiet: given.quiet === true,
     timeoutMs: timeoutMsOf(given),
   }
+}
+
+/** The parts that are printed for a person to read. */
+function hintedParts(given: ConsumeOptions): RecordPart[] {
+  const { quiet, exec, json, printKeys, keySeparator, format } = given
+  if (quiet === true || exec !== undefined) return []
+  const hasKeys = (json ?? printKeys ?? keySeparator) !== undefined || /%[kj]/.test(format ?? '')
+  const hasValues = format === undefined || /%[vsj]/.test(format)
+  return [...(hasKeys ? (['key'] as const) : []), ...(hasValues ? (['value'] as const) : [])]
 }
 
 function shareOf(given: ConsumeOptions, world: DataWorld): SharePlan | undefined {
@@ -154,7 +172,7 @@ function printerOf(given: ConsumeOptions): Plan['print'] {
     const template = parseTemplate(format)
     return (record) => render(template, record)
   }
-  const output = { json, keySeparator: withKeys ? (keySeparator ?? '\t') : undefined }
+  const output = { json, keySeparator: withKeys ? (separatorOf(keySeparator) ?? '\t') : undefined }
   return (record) => lineFromRecord(record, output)
 }
 

@@ -6,7 +6,7 @@ import { Failure } from '../base/failure.ts'
 import { type JsonText, JsonValues } from './json-values.ts'
 import { linesOf } from './lines.ts'
 import type { RecordPart } from '../schemas/records/decoder.ts'
-import { type InputRecord, recordFromJson, withLine } from './record-text.ts'
+import { type InputRecord, recordFromJson, withFormats, withLine } from './record-text.ts'
 import { type Remark, type TableFormat, TableRecords } from './table-records.ts'
 import { converted, notText, TextConverter, textFrom } from './text-encoding.ts'
 
@@ -20,6 +20,8 @@ export interface InputFormat extends TableFormat {
   /** Of what is text; undefined: UTF-8, or UTF-16 where it begins so. */
   readonly encoding: string | undefined
   readonly encoder?: InputEncoder
+  /** Sees each record before it is sent. */
+  readonly inspect?: (record: ProducerRecord) => void
 }
 
 export interface InputEncoder {
@@ -97,7 +99,7 @@ class PlainLines implements LineReader {
   take(bytes: Uint8Array): readonly ProducerRecord[] {
     this.#line++
     if (!this.#remarked) this.#look(bytes)
-    return [withLine(recordFromBytes(bytes, this.#line, this.#format), this.#line, this.#format)]
+    return [withFormats(recordFromBytes(bytes, this.#line, this.#format), this.#line, this.#format)]
   }
 
   end(): readonly ProducerRecord[] {
@@ -129,7 +131,7 @@ class TextLines implements LineReader {
   readonly #remark: Remark
   readonly #json = new JsonValues()
   #line = 0
-  #remarked = false
+  readonly #remarked = new Set<string>()
 
   constructor(format: InputFormat, converter: TextConverter, remark: Remark) {
     this.#format = format
@@ -158,12 +160,31 @@ class TextLines implements LineReader {
 
   #fromJson({ text, line }: JsonText): ProducerRecord {
     const record = withLine(recordFromJson(text, line, this.#format), line, this.#format)
-    const { timestampMs = 0 } = record
-    if (this.#remarked || !mayBeSeconds(timestampMs)) return record
-    this.#remarked = true
-    this.#remark(
-      `line ${line}: the timestamp ${timestampMs} is read as milliseconds, which is a date in 1970; if it is in seconds, put it in quotes`,
-    )
+    const { timestampMs = 0, partition } = record
+    const once = (subject: string, remark: string, kind?: 'warning'): void => {
+      if (!this.#remarked.has(subject)) this.#remark(`line ${line}: ${remark}`, kind)
+      this.#remarked.add(subject)
+    }
+    if (mayBeSeconds(timestampMs)) {
+      once(
+        'seconds',
+        `the timestamp ${timestampMs} is read as milliseconds, which is a date in 1970; if it is in seconds, put it in quotes`,
+      )
+    }
+    if (Math.abs(timestampMs) === Number.MAX_SAFE_INTEGER && text.includes('"exactTimestamp"')) {
+      once(
+        'exact',
+        `"exactTimestamp" cannot be produced; the timestamp is ${timestampMs}`,
+        'warning',
+      )
+    }
+    if (partition !== (this.#format.partition ?? partition)) {
+      once(
+        'partition',
+        `"partition": ${partition} overrides --partition; remove the field with jq -c 'del(.partition)'`,
+        'warning',
+      )
+    }
     return record
   }
 
@@ -178,7 +199,7 @@ class TextLines implements LineReader {
     }
     const record = recordFromBytes(Buffer.from(untrimmed), this.#line, this.#format)
     const parts = { key: trimmed(record.key), value: trimmed(record.value) }
-    return [withLine({ ...record, ...parts }, this.#line, this.#format)]
+    return [withFormats({ ...record, ...parts }, this.#line, this.#format)]
   }
 }
 

@@ -21,8 +21,8 @@ const PARTS: Readonly<Record<string, (record: ConsumedRecord) => Uint8Array | st
   t: ({ topic }) => topic,
   p: ({ partition }) => String(partition),
   o: ({ offset }) => String(offset),
-  T: ({ timestampMs }) => String(timestampMs),
-  d: ({ timestampMs }) => (timestampMs < 0 ? '-' : formatLocalTime(timestampMs)),
+  T: ({ timestampMs, exactTimestamp }) => String(exactTimestamp ?? timestampMs),
+  d: dateOf,
   h: ({ headers }) =>
     headers
       .map(({ key, value }) => `${textOf(key)}=${value === null ? 'NULL' : textOf(value)}`)
@@ -33,12 +33,27 @@ const PARTS: Readonly<Record<string, (record: ConsumedRecord) => Uint8Array | st
 
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', 0: '\0', '\\': '\\' }
 
+/** The end of the year 9999. A later timestamp is in a finer unit than milliseconds, and may be beyond every date. */
+const DATE_MS_MAX = 253_402_300_799_999
+
+function dateOf({ timestampMs, exactTimestamp }: ConsumedRecord): string {
+  if (timestampMs < 0) return '-'
+  return timestampMs > DATE_MS_MAX
+    ? String(exactTimestamp ?? timestampMs)
+    : formatLocalTime(timestampMs)
+}
+
 function textOf(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString()
 }
 
 /** Fails with what is wrong in `text`. */
 export function parseTemplate(text: string): RecordTemplate {
+  if (/^(jsonl?|csv|avro|protobuf|text|raw|hex|base64)$/i.test(text)) {
+    throw usage(
+      `--format takes a template such as '%k %v\\n', not the name of a format; see --json, --decode and --value-format`,
+    )
+  }
   return [...text.matchAll(/%(.?)|\\(x[\da-f]{2}|.?)|[^%\\]+/gsu)].map(
     ([found, letter, escape]) => {
       if (letter !== undefined) {

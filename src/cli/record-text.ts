@@ -4,10 +4,16 @@
 import type { ConsumedRecord } from '../client/consumer.ts'
 import type { ProducerRecord } from '../client/producer-placement.ts'
 import { parsePointInTime } from '../base/point-in-time.ts'
+import {
+  encodePrimitive,
+  PRIMITIVE_FORMATS,
+  type PrimitiveFormat,
+} from '../base/primitive-formats.ts'
 import { localClock } from '../env/node/dates.ts'
 import type { RecordHeader } from '../records/record-cursor.ts'
 import { Failure } from '../base/failure.ts'
 import type { DecodedParts, RecordPart } from '../schemas/records/decoder.ts'
+import type { PartFormats, PrimitiveParts } from '../schemas/records/primitives.ts'
 import { textFrom } from './text-encoding.ts'
 
 /** What holds for every record, unless it says otherwise. */
@@ -17,6 +23,7 @@ export interface RecordDefaults {
   readonly headers: readonly RecordHeader[]
   /** The parts that a schema will encode. Until then they are JSON text. */
   readonly encoder?: { readonly parts: readonly RecordPart[] }
+  readonly formats?: PartFormats
 }
 
 export interface InputRecord extends ProducerRecord {
@@ -27,6 +34,8 @@ export interface InputRecord extends ProducerRecord {
 /** A part that was decoded holds its JSON. */
 export interface PrintedRecord extends ConsumedRecord {
   readonly decoded?: DecodedParts
+  /** A part that was decoded with a format holds its text. */
+  readonly primitives?: PrimitiveParts
 }
 
 export function withLine(
@@ -35,6 +44,32 @@ export function withLine(
   format: RecordDefaults,
 ): InputRecord {
   return format.encoder === undefined ? record : { ...record, line }
+}
+
+/** For a line or a row, whose key and value are still text. Throws Failure. */
+export function withFormats(
+  record: ProducerRecord,
+  line: number,
+  format: RecordDefaults,
+): InputRecord {
+  if (format.formats === undefined) return withLine(record, line, format)
+  const wrong = (what: string): Failure => new Failure(`line ${line}: ${what}`)
+  const key = inFormat(record.key, 'key', format.formats.key, wrong)
+  const value = inFormat(record.value, 'value', format.formats.value, wrong)
+  return withLine({ ...record, key, value }, line, format)
+}
+
+function inFormat(
+  text: Uint8Array | null,
+  part: RecordPart,
+  format: PrimitiveFormat | undefined,
+  wrong: (what: string) => Failure,
+): Uint8Array | null {
+  if (text === null || format === undefined || format === 'string') return text
+  const given = Buffer.from(text).toString()
+  const bytes = encodePrimitive(given, format)
+  if (typeof bytes !== 'string') return bytes
+  throw wrong(`the ${part} ${JSON.stringify(shortened(given))} ${bytes}`)
 }
 
 export interface OutputFormat {
@@ -50,13 +85,16 @@ const FIELDS: ReadonlySet<string> = new Set([
   'partition',
   'offset',
   'timestamp',
+  'exactTimestamp',
   'key',
   'keyBase64',
   'value',
   'valueBase64',
   'keySchema',
+  'keyFormat',
   'keyError',
   'valueSchema',
+  'valueFormat',
   'valueError',
   'headers',
   'headersBase64',
@@ -98,7 +136,7 @@ export function recordFromJson(
   const partFrom = (part: RecordPart): Uint8Array | null =>
     defaults.encoder?.parts.includes(part) === true
       ? jsonFrom(contents, part, wrong)
-      : contentFrom(contents, part, wrong)
+      : contentFrom(contents, part, defaults.formats?.[part], wrong)
   return {
     topic: defaults.topic,
     key: partFrom('key'),
@@ -170,6 +208,7 @@ function jsonFrom(
 function contentFrom(
   fields: ReadonlyMap<string, unknown>,
   name: 'key' | 'value',
+  defaultFormat: PrimitiveFormat | undefined,
   wrong: (what: string) => Failure,
 ): Uint8Array | null {
   if (fields.has(`${name}Schema`) && !fields.has(`${name}Error`)) {
@@ -179,9 +218,13 @@ function contentFrom(
   const base64 = fields.get(`${name}Base64`)
   if (base64 !== undefined) {
     if (typeof base64 !== 'string') throw wrong(`${name}Base64 must be a string`)
+    if ((fields.get(name) ?? null) !== null) throw wrong(`give either "${name}" or "${name}Base64"`)
     return fromBase64(base64, `${name}Base64`, wrong)
   }
-  return bytesFrom(fields.get(name), wrong)
+  const named = fields.get(`${name}Format`) ?? defaultFormat
+  const format = PRIMITIVE_FORMATS.find((one) => one === named)
+  if (format !== named) throw wrong(`${name}Format must be one of ${PRIMITIVE_FORMATS.join(', ')}`)
+  return inFormat(bytesFrom(fields.get(name), wrong), name, format, wrong)
 }
 
 /**
@@ -241,10 +284,10 @@ export function lineFromRecord(record: PrintedRecord, format: OutputFormat): Uin
 
 /** A record as a JSON object in one line, without a line feed. */
 export function jsonFromRecord(record: PrintedRecord): string {
-  const { topic, partition, offset, timestampMs: timestamp, decoded, headers } = record
-  if (decoded === undefined) return JSON.stringify(toJson(record))
+  const { decoded, primitives, headers } = record
+  if ((decoded ?? primitives) === undefined) return JSON.stringify(toJson(record))
   const members = [
-    membersOf({ topic, partition, offset, timestamp }),
+    membersOf(placeTo(record)),
     decodedMembers(record, 'key'),
     decodedMembers(record, 'value'),
     ...(headers.length === 0 ? [] : [membersOf(headersTo(headers))]),
@@ -256,6 +299,14 @@ const membersOf = (object: object): string => JSON.stringify(object).slice(1, -1
 
 /** The decoded JSON is inserted as text, which keeps its numbers exact. */
 function decodedMembers(record: PrintedRecord, name: RecordPart): string {
+  const primitive = record.primitives?.[name]
+  if (primitive?.json !== undefined) {
+    return `"${name}":${primitive.json},"${name}Format":"${primitive.format}"`
+  }
+  if (primitive !== undefined) {
+    const base64 = Buffer.from(record[name] ?? []).toString('base64')
+    return membersOf({ [`${name}Base64`]: base64, [`${name}Error`]: primitive.error })
+  }
   const part = record.decoded?.[name]
   if (part === undefined) return membersOf(contentTo(name, record[name]))
   const { schemaId, schema, message, json, error } = part
@@ -267,12 +318,14 @@ function decodedMembers(record: PrintedRecord, name: RecordPart): string {
   return `"${name}Base64":"${Buffer.from(record[name] ?? []).toString('base64')}",${about}`
 }
 
+function placeTo(record: ConsumedRecord): Record<string, unknown> {
+  const { topic, partition, offset, timestampMs: timestamp, exactTimestamp } = record
+  return { topic, partition, offset, timestamp, exactTimestamp: exactTimestamp?.toString() }
+}
+
 function toJson(record: ConsumedRecord): Record<string, unknown> {
   return {
-    topic: record.topic,
-    partition: record.partition,
-    offset: record.offset,
-    timestamp: record.timestampMs,
+    ...placeTo(record),
     ...contentTo('key', record.key),
     ...contentTo('value', record.value),
     ...headersTo(record.headers),

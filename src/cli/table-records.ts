@@ -4,7 +4,7 @@
 import type { ProducerRecord } from '../client/producer-placement.ts'
 import { CsvRows, type Row } from './csv.ts'
 import { Failure } from '../base/failure.ts'
-import { type RecordDefaults, withLine } from './record-text.ts'
+import { type RecordDefaults, withFormats } from './record-text.ts'
 import {
   areUnits,
   checkHeader,
@@ -189,7 +189,7 @@ export class TableRecords {
         checkIsData(row, this.#shape, this.#previous === 'gap')
       }
       this.#previous = 'data'
-      return [withLine(this.#recordOf(row), row.line, this.#format)]
+      return [withFormats(this.#recordOf(row), row.line, this.#format)]
     })
   }
 

@@ -27,7 +27,7 @@ export interface Here {
   readonly cleaner: Pick<TierAdmin, 'check' | 'claim'> | undefined
   readonly kafka: KafkaAccess
   /** Absent only in tests. */
-  readonly registry?: Pick<RegistryService, 'resolve' | 'decode'>
+  readonly registry?: Pick<RegistryService, 'resolve' | 'decode' | 'load'>
   readonly links: Pick<LinkedTopics, 'names' | 'status'>
   readonly watch: ClusterWatch
   readonly feed: Feed

@@ -1,6 +1,7 @@
 // Decodes records for one request of the record browser. Schemas are looked up with the caller's ACLs, so they are cached only for that
 // request. The payloads are parsed in a worker thread.
 
+import type { PrimitivePart } from '../../base/primitive-formats.ts'
 import type { Clock } from '../../env/env.ts'
 import type { LogRecord } from '../../records/read.ts'
 import { RegistryError } from '../../registry/errors.ts'
@@ -12,10 +13,12 @@ import {
   schemaIdText,
 } from '../../schemas/records/decoder.ts'
 import type { FramedSchemaId } from '../../schemas/records/framing.ts'
+import { type PartFormats, primitivesOf, RECORD_PARTS } from '../../schemas/records/primitives.ts'
 import type { Asker } from '../../security/authorizer.ts'
 import type { Here } from './here.ts'
 import { DECODED_CHARACTERS_MAX, SCAN_MS_MAX } from './operations/records.ts'
 import type { RecordJson } from './record-json.ts'
+import type { ScannedRecord } from './record-scan.ts'
 
 type DecodedFields = Pick<RecordJson, 'keyDecoded' | 'valueDecoded'>
 
@@ -30,30 +33,44 @@ export class BrowserDecoding {
   readonly #topic: string
   readonly #clock: Pick<Clock, 'monotonicMs'>
   readonly #decoder: RecordDecoder<RegisteredSchema>
+  readonly #formats: PartFormats
 
-  constructor(here: Here, registry: NonNullable<Here['registry']>, topic: string, asker: Asker) {
+  /** With `useRegistry`, the parts that have no format are decoded with their schemas. */
+  constructor(
+    here: Here,
+    registry: NonNullable<Here['registry']>,
+    options: {
+      readonly topic: string
+      readonly asker: Asker
+      readonly formats: PartFormats
+      readonly useRegistry: boolean
+    },
+  ) {
+    const { topic, asker, formats, useRegistry } = options
+    this.#formats = formats
     this.#here = here
     this.#topic = topic
     this.#clock = here.kafka.cluster.env.clock
     this.#decoder = new RecordDecoder({
       codecs: registry,
       clock: this.#clock,
-      parts: ['key', 'value'],
+      parts: RECORD_PARTS.filter((part) => useRegistry && formats[part] === undefined),
       resolve: (schemaId, subject) =>
         this.#lookUp(schemaId, registry.resolve({ ...schemaId, subject }, asker)),
     })
   }
 
-  /** What the filters see of the first records, at least one. A key that decodes to a string loses its quotes. */
-  async forFilters(records: readonly LogRecord[], untilMs: number): Promise<LogRecord[]> {
+  /** What the filters see of the first records, at least one. */
+  async forFilters(records: readonly LogRecord[], untilMs: number): Promise<ScannedRecord[]> {
     const results = await this.#decoder.decode(this.#topic, records, untilMs)
-    return results.map(({ key, value }, i) => {
+    return results.map((decoded, i) => {
       const record = records[i]!
+      const { key, value } = { ...decoded, ...primitivesOf(record, this.#formats) }
       if ((key?.error ?? value?.error) !== undefined) this.undecoded++
-      const keyText = key?.json?.startsWith('"') ? (JSON.parse(key.json) as string) : key?.json
       return {
         ...record,
-        key: keyText === undefined ? record.key : Buffer.from(keyText),
+        isKeyDecoded: key?.json !== undefined,
+        key: key?.json === undefined ? record.key : Buffer.from(key.json),
         value: value?.json === undefined ? record.value : Buffer.from(value.json),
       }
     })
@@ -75,7 +92,10 @@ export class BrowserDecoding {
     return records.map((record, i) => {
       const { key, value }: DecodedParts<RegisteredSchema> =
         results[i] ?? this.#decoder.failed(record, OVER_LIMIT)
+      const primitives = primitivesOf(record, this.#formats)
       return {
+        ...(primitives.key && { keyDecoded: primitiveJson(primitives.key) }),
+        ...(primitives.value && { valueDecoded: primitiveJson(primitives.value) }),
         ...(key && { keyDecoded: decodedJson(fitting(key)) }),
         ...(value && { valueDecoded: decodedJson(fitting(value)) }),
       }
@@ -100,6 +120,13 @@ export class BrowserDecoding {
       timer.cancel()
     }
   }
+}
+
+function primitiveJson({
+  text: _,
+  ...part
+}: PrimitivePart): NonNullable<RecordJson['valueDecoded']> {
+  return part
 }
 
 function decodedJson(part: DecodedPart<RegisteredSchema>): NonNullable<RecordJson['valueDecoded']> {

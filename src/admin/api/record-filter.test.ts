@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type FilterQuery, recordFilter } from './record-filter.ts'
+import { type FilterQuery, RecordFilter } from './record-filter.ts'
 
 const bytes = (text: string | null): Uint8Array | null => (text === null ? null : Buffer.from(text))
 
 const hasField = (value: string | null, jsonPath: string, jsonValue?: string): boolean =>
-  recordFilter({ jsonPath, jsonValue })({ key: null, value: bytes(value), headers: [] })
+  new RecordFilter({ jsonPath, jsonValue }).matches({ key: null, value: bytes(value), headers: [] })
 
 test('key and value must be those of one header', () => {
   const headers = [
@@ -16,7 +16,7 @@ test('key and value must be those of one header', () => {
     { key: Buffer.from('b'), value: null },
   ]
   const passes = (query: FilterQuery): boolean =>
-    recordFilter(query)({ key: null, value: null, headers })
+    new RecordFilter(query).matches({ key: null, value: null, headers })
   assert.ok(
     passes({ headerKey: 'a', headerValue: '2' }) &&
       passes({ headerKey: 'b' }) &&
@@ -50,5 +50,82 @@ test('paths lead into objects and arrays, and to nothing inherited', () => {
   for (const other of [null, '', '{"a":', 'a']) assert.ok(!hasField(other, 'a'))
   for (const path of ['a.', 'a..b', 'a[x]', 'a[0'])
     assert.throws(() => hasField(value, path), /not a valid path/)
-  assert.throws(() => recordFilter({ jsonValue: '1' }), /needs jsonPath/)
+  assert.throws(() => new RecordFilter({ jsonValue: '1' }), /needs jsonPath/)
+})
+
+test('conditions compare numbers exactly, however they are spelled', () => {
+  const value =
+    '{"total":900,"id":9007199254740993,"cell":"12.50","name":"M\\u00fcller","low":-0.5}'
+  const holding = (
+    'total>890;total >= 900;total<1e3;total==900;total = 900;total!=9;total<>9;id>9007199254740992;' +
+    `cell>9;cell<=12.5;low<-.4;name=Müller;name="Müller";name='Müller'`
+  ).split(';')
+  for (const condition of holding) assert.ok(hasField(value, condition), condition)
+  for (const condition of [
+    'total>900',
+    'total!=900.0',
+    'id<=9007199254740992',
+    'name>1',
+    'absent!=1',
+    'low>0',
+  ])
+    assert.ok(!hasField(value, condition), condition)
+  assert.ok(hasField(value, 'total', '> 890') && hasField(value, 'total>', '890'))
+  assert.ok(hasField('{"a":">5"}', 'a', '">5"') && hasField('{"a=b":1}', '["a=b"]=1'))
+})
+
+test("another query language's spelling is refused with ours", () => {
+  const cases = {
+    'total=>5': /write total>=5/,
+    'name~M': /patterns/,
+    'name=~M': /patterns are not supported/,
+    'name>M': /compares numbers/,
+    'total>1,5': /compares numbers/,
+    'a=1 AND b=2': /several conditions/,
+    '=x': /the path \. is the whole/,
+  }
+  for (const [condition, message] of Object.entries(cases)) {
+    assert.throws(() => hasField('{}', condition), message, condition)
+  }
+})
+
+test('the path . is the whole text, JSON or not', () => {
+  assert.ok(hasField('order-4711', '.=order-4711') && hasField('007', '.=007'))
+  assert.ok(hasField('"a"', '.=a') && hasField('{"a":1}', '.={"a":1}') && hasField(null, '.=null'))
+  assert.ok(!hasField('order-47110', '.=order-4711') && !hasField(null, '.'))
+})
+
+test('text is found however JSON spells it', () => {
+  const contains = (value: string, text: string): boolean =>
+    new RecordFilter({ contains: text }).matches({ key: null, value: bytes(value), headers: [] })
+  assert.ok(contains('{"n":"M\\u00FCller"}', 'Müller') && contains('"\\ud83d\\ude00"', '😀'))
+  assert.ok(contains('{"u":"a\\/b \\"c\\""}', 'a/b "c"') && contains('Mu\u0308ller', 'Müller'))
+  assert.ok(contains('{"n":"x"}', '"n": "x"'))
+  assert.ok(!contains('{"n":"M\\\\u00fcller"}', 'Müller'))
+})
+
+test('records that could not be tested are counted by reason', () => {
+  const report = (query: FilterQuery) => {
+    const filter = new RecordFilter(query)
+    for (const value of [
+      '{"o":{"total":1}}',
+      '{"o":{"total":[]}}',
+      null,
+      'text',
+      '\0\0\0\0\x01a',
+      '\x02',
+    ])
+      filter.matches({ key: bytes('\0\x01'), value: bytes(value), headers: [] })
+    return filter.report()
+  }
+  const others = { notJson: 1, binary: 1, encoded: 1 }
+  assert.deepEqual(report({ jsonPath: 'o.total>5' }), {
+    field: { tested: 1, notComparable: 1, noField: 1, ...others, example: 'an array' },
+  })
+  assert.partialDeepStrictEqual(report({ jsonPath: 'Total=1' }).field, {
+    noField: 3,
+    similarPath: 'o.total',
+  })
+  assert.equal(report({ key: '1' }).untested?.binaryKeys, 6)
+  assert.partialDeepStrictEqual(report({ contains: 'z' }).untested, { encoded: 1, binaryValues: 1 })
 })

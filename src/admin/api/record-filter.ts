@@ -1,7 +1,12 @@
 // Which records a query selects: by key, by text, by header and by a JSON field. A record must pass every filter given.
 
-import type { LogRecord } from '../../records/read.ts'
+import { type FramedRecord, isFramed } from '../../schemas/records/decoder.ts'
 import { ApiError } from '../errors.ts'
+import { conditionOfInputs } from './field-condition.ts'
+import { FieldFilter } from './field-filter.ts'
+import type { AnswerOf } from './operation.ts'
+import type { recordOperations } from './operations/records.ts'
+import { plainTextOf } from './record-json.ts'
 
 export interface FilterQuery {
   readonly key?: string | undefined
@@ -13,46 +18,88 @@ export interface FilterQuery {
   readonly jsonIn?: 'key' | 'value' | undefined
 }
 
-type Filter = (record: Pick<LogRecord, 'key' | 'value' | 'headers'>) => boolean
-
-/** Throws ApiError `BAD_REQUEST`. */
-export function recordFilter(query: FilterQuery): Filter {
-  const { key, contains, headerKey, headerValue, jsonPath, jsonValue, jsonIn = 'value' } = query
-  if (jsonValue !== undefined && jsonPath === undefined) {
-    throw new ApiError('BAD_REQUEST', 'jsonValue needs jsonPath, the field to compare it with')
-  }
-  // The cheapest come first.
-  const filters: Filter[] = []
-  if (key !== undefined) {
-    const isKey = equalTo(key)
-    filters.push((record) => isKey(record.key))
-  }
-  if (headerKey !== undefined || headerValue !== undefined) {
-    const [isKey, isValue] = [equalTo(headerKey), equalTo(headerValue)]
-    filters.push(({ headers }) => headers.some((one) => isKey(one.key) && isValue(one.value)))
-  }
-  if (contains !== undefined) {
-    const part = Buffer.from(contains, 'utf8')
-    const holds = (bytes: Uint8Array | null): boolean =>
-      bytes !== null && bufferOf(bytes).includes(part)
-    filters.push((record) => holds(record.value) || holds(record.key))
-  }
-  if (jsonPath !== undefined) {
-    const holds = fieldFilter(jsonPath, jsonValue, 'jsonPath')
-    filters.push((record) => holds(record[jsonIn]))
-  }
-  return (record) => filters.every((filter) => filter(record))
+/** A key or value that was decoded holds its JSON. */
+export interface FilteredRecord extends FramedRecord {
+  readonly isKeyDecoded?: boolean
 }
 
-/** Whether JSON has a field at `path`, with the value `wanted` if given. Throws ApiError `BAD_REQUEST`, which names `place`. */
-export function fieldFilter(
-  path: string,
-  wanted: string | undefined,
-  place: string,
-): (json: Uint8Array | null) => boolean {
-  const steps = path === '.' ? [] : stepsOf(path, place)
-  return (json) => json !== null && hasField(json, steps, wanted)
+type FilterReport = Pick<AnswerOf<(typeof recordOperations)['records']>, 'untested' | 'field'>
+type Filter = (record: FilteredRecord) => boolean
+
+export class RecordFilter {
+  readonly #filters: Filter[] = []
+  readonly #field: FieldFilter | undefined
+  readonly #untested = { binaryKeys: 0, binaryHeaders: 0, binaryValues: 0, encoded: 0 }
+
+  /** Throws ApiError `BAD_REQUEST`. */
+  constructor(query: FilterQuery) {
+    const { key, contains, headerKey, headerValue, jsonPath, jsonValue, jsonIn } = query
+    if (jsonValue !== undefined && jsonPath === undefined) {
+      throw new ApiError('BAD_REQUEST', 'jsonValue needs jsonPath, the field to compare it with')
+    }
+    // The cheapest come first.
+    if (key !== undefined) this.#filters.push(this.#byKey(key))
+    if ((headerKey ?? headerValue) !== undefined) {
+      this.#filters.push(this.#byHeader(headerKey, headerValue))
+    }
+    if (contains !== undefined) this.#filters.push(this.#byText(contains))
+    if (jsonPath === undefined) return
+    const field = new FieldFilter(
+      conditionOfInputs(jsonPath, jsonValue, 'jsonPath'),
+      jsonIn ?? 'value',
+    )
+    this.#filters.push((record) => field.matches(record))
+    this.#field = field
+  }
+
+  matches(record: FilteredRecord): boolean {
+    return this.#filters.every((filter) => filter(record))
+  }
+
+  /** What the filters could not test, of the records so far. */
+  report(): FilterReport {
+    const { counts, example, similarPath } = this.#field ?? {}
+    const hints = { ...(example && { example }), ...(similarPath && { similarPath }) }
+    return {
+      ...(Object.values(this.#untested).some((count) => count > 0) && { untested: this.#untested }),
+      ...(counts && { field: { ...counts, ...hints } }),
+    }
+  }
+
+  #byKey(text: string): Filter {
+    const [isKey, isQuotedKey] = [equalTo(text), equalTo(JSON.stringify(text))]
+    return (record) => {
+      if (isKey(record.key) || (record.isKeyDecoded === true && isQuotedKey(record.key)))
+        return true
+      if (isBinary(record.key)) this.#untested.binaryKeys++
+      return false
+    }
+  }
+
+  #byHeader(key: string | undefined, value: string | undefined): Filter {
+    const [isKey, isValue] = [equalTo(key), equalTo(value)]
+    return ({ headers }) => {
+      if (headers.some((one) => isKey(one.key) && isValue(one.value))) return true
+      if (headers.some((one) => isKey(one.key) && isBinary(one.value)))
+        this.#untested.binaryHeaders++
+      return false
+    }
+  }
+
+  #byText(text: string): Filter {
+    const holds = containing(text)
+    return (record) => {
+      if (holds(record.value) || holds(record.key)) return true
+      if (isBinary(record.value))
+        this.#untested[isFramed(record, 'value') ? 'encoded' : 'binaryValues']++
+      else if (isBinary(record.key)) this.#untested.binaryKeys++
+      return false
+    }
+  }
 }
+
+const isBinary = (bytes: Uint8Array | null): boolean =>
+  bytes !== null && plainTextOf(bytes) === undefined
 
 /** Without a text, everything is equal to it. */
 function equalTo(text: string | undefined): (bytes: Uint8Array | null) => boolean {
@@ -61,74 +108,31 @@ function equalTo(text: string | undefined): (bytes: Uint8Array | null) => boolea
   return (bytes) => bytes !== null && wanted.equals(bytes)
 }
 
-const bufferOf = (bytes: Uint8Array): Buffer =>
-  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+const BACKSLASH = 0x5c
+const JSON_ESCAPE = /\\(?:u([\da-fA-F]{4})|(["\\/bfnrt]))/g
+const ESCAPED: Readonly<Record<string, string>> = { b: '\b', f: '\f', n: '\n', r: '\r', t: '\t' }
 
-/** `items[0]["unit.price"]` is `items`, `0`, `unit.price`. A leading `$` is optional. */
-function stepsOf(path: string, place: string): string[] {
-  const bare = path.replace(/^\$(?=[.[])/, '')
-  const text = /^[.[]/.test(bare) ? bare : `.${bare}`
-  const found = [...text.matchAll(/\.([^.[\]]+)|\[(\d+)\]|\["((?:[^"\\]|\\.)*)"\]/gy)]
-  if (found.map(([whole]) => whole).join('') !== text) {
-    const examples = 'order.id, items[0].sku or ["name.with.dots"]'
-    throw new ApiError('BAD_REQUEST', `${place} is not a valid path: write it like ${examples}`)
+/** Finds the text however JSON spells it: with escapes, with combining accents, or without the space after a name. */
+function containing(text: string): (bytes: Uint8Array | null) => boolean {
+  const spellings = [text, text.replace(/": /g, '":')].flatMap((one) => [
+    one,
+    one.normalize('NFC'),
+    one.normalize('NFD'),
+  ])
+  const texts = [...new Set(spellings)]
+  const parts = texts.map((one) => Buffer.from(one))
+  return (bytes) => {
+    if (bytes === null) return false
+    const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+    if (parts.some((part) => buffer.includes(part))) return true
+    if (!buffer.includes(BACKSLASH)) return false
+    const json = buffer.toString()
+    if (!json.includes('"')) return false
+    const unescaped = json.replace(JSON_ESCAPE, (_, code: string | undefined, letter: string) =>
+      code === undefined
+        ? (ESCAPED[letter] ?? letter)
+        : String.fromCharCode(Number.parseInt(code, 16)),
+    )
+    return texts.some((one) => unescaped.includes(one))
   }
-  return found.map(
-    ([, name, index, quoted = '']) => name ?? index ?? quoted.replace(/\\(.)/g, '$1'),
-  )
-}
-
-function hasField(bytes: Uint8Array, path: readonly string[], wanted: string | undefined): boolean {
-  const text = bufferOf(bytes).toString('utf8').trimStart()
-  if (path.length > 0 && !text.startsWith('{') && !text.startsWith('[')) return false
-  const field = fieldAt(parsed(text), path)
-  if (field === undefined || wanted === undefined) return field !== undefined
-  if (typeof field === 'string') return field === wanted
-  if (typeof field === 'boolean' || field === null) return String(field) === wanted
-  if (field !== Number(wanted)) return false
-  // Different 64-bit ids round to the same double, so the digits decide.
-  const digits = fieldAt(parsed(withQuotedNumbers(text)), path)
-  return typeof digits === 'string' && decimalOf(digits) === decimalOf(wanted)
-}
-
-/** Valid JSON, with every number as a string. No pattern spans a whole string, which may have megabytes. */
-function withQuotedNumbers(json: string): string {
-  let inString = false
-  return json.replace(/\\.|"|-?\d[\d.eE+-]*/g, (token) => {
-    if (token === '"') inString = !inString
-    return inString || token === '"' ? token : `"${token}"`
-  })
-}
-
-/** Undefined: the text is not JSON. */
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined
-    throw error
-  }
-}
-
-function fieldAt(root: unknown, path: readonly string[]): unknown {
-  let value = root
-  for (const step of path) {
-    if (typeof value !== 'object' || value === null) return undefined
-    // Not `length` of an array, nor anything inherited.
-    if (!Object.prototype.propertyIsEnumerable.call(value, step)) return undefined
-    value = (value as Readonly<Record<string, unknown>>)[step]
-  }
-  return value
-}
-
-/** One spelling for each decimal number: `1.50` and `15e-1` are the same. Undefined: it is not a number. */
-function decimalOf(text: string): string | undefined {
-  const parts = /^(-?)(\d+)(?:\.(\d+))?(?:e([+-]?\d+))?$/i.exec(text)
-  if (parts === null) return undefined
-  const [, sign, whole, fraction = '', exponent = '0'] = parts
-  const digits = `${whole}${fraction}`.replace(/^0+/, '')
-  let end = digits.length
-  while (digits[end - 1] === '0') end--
-  if (end === 0) return '0'
-  return `${sign}${digits.slice(0, end)}e${Number(exponent) - fraction.length + digits.length - end}`
 }

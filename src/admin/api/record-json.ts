@@ -14,6 +14,7 @@ export function recordJson(record: Found): RecordJson {
     partition,
     offset,
     timestampMs,
+    ...(record.exactTimestamp !== undefined && { exactTimestamp: String(record.exactTimestamp) }),
     key: bytesJson(key),
     value: bytesJson(value),
     headers: headers.map((header) => ({
@@ -38,9 +39,17 @@ const CONTROL = /[\u0000-\u0008\u000b\u000c\u000e-\u001f\u007f]/
 
 export function bytesJson(bytes: Uint8Array | null): RecordJson['value'] {
   if (bytes === null) return null
-  const text = textOf(bytes)
-  if (text !== undefined && !CONTROL.test(text)) return { text }
+  const text = plainTextOf(bytes)
+  if (text !== undefined) return { text }
   return { base64: Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64') }
+}
+
+/** Undefined: the bytes are binary. */
+export function plainTextOf(bytes: Uint8Array): string | undefined {
+  const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString()
+  if (CONTROL.test(text)) return undefined
+  // Invalid UTF-8 turns into replacement characters, which valid text may contain too.
+  return text.includes('\ufffd') ? textOf(bytes) : text
 }
 
 function textOf(bytes: Uint8Array): string | undefined {

@@ -18,11 +18,14 @@ import {
   SCAN_BYTES_MAX,
   SCAN_MS_MAX,
 } from './operations/records.ts'
+import type { FilteredRecord } from './record-filter.ts'
 
 export interface Found extends LogRecord {
   readonly partition: number
   readonly compression: Codec
 }
+
+export type ScannedRecord = LogRecord & FilteredRecord
 
 export interface ScanRequest {
   readonly topic: string
@@ -33,9 +36,9 @@ export interface ScanRequest {
   readonly newest: boolean
   /** Gives what `matches` sees in place of the first records, at least one. Undefined: it sees the records themselves. */
   readonly decode?:
-    | ((records: readonly LogRecord[], untilMs: number) => Promise<readonly LogRecord[]>)
+    | ((records: readonly LogRecord[], untilMs: number) => Promise<readonly ScannedRecord[]>)
     | undefined
-  readonly matches: (record: LogRecord) => boolean
+  readonly matches: (record: ScannedRecord) => boolean
   /** Told the size of each piece that was fetched. False: the caller's quota is used up, so the scan ends with that piece. */
   readonly onRead: (bytes: number) => boolean
 }

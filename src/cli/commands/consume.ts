@@ -9,10 +9,12 @@ import { findOffsets, keyOf, type TopicPartition } from '../../client/partition-
 import { withHttp } from '../admin-client.ts'
 import { collect, withAccess, withCluster } from '../cluster-access.ts'
 import { type ConsumeOptions, partitionsOf, type Plan, planOf, startsOf } from '../consume-plan.ts'
+import { FilterNotes } from '../consume/filter-notes.ts'
 import { PendingOffsetsWait } from '../consume/pending-offsets.ts'
 import { REJECT_EXIT_CODE, ShareWorker } from '../consume/share-worker.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import type { DataWorld } from '../data-world.ts'
+import { formatOption } from '../format-options.ts'
 import { Failure, usage } from '../../base/failure.ts'
 import { realDataWorld } from '../real-data-world.ts'
 import { alias, withTarget } from '../kafka-spellings.ts'
@@ -32,7 +34,12 @@ environment. Exit code 0 accepts the record, ${REJECT_EXIT_CODE} rejects it for 
 The record's lock is renewed while the program runs. Put --exec last, followed by -- if the program has options.
 
 With --decode, keys and values that name a schema of the registry (at --http) are printed as JSON, and others unchanged. One that cannot
-be decoded is printed unchanged with a warning, and the exit code is 1. --where selects by a field of a decoded or plain JSON value.
+be decoded is printed unchanged with a warning, and the exit code is 1. --key-format and --value-format read what Kafka's standard
+serializers wrote, such as int64 for LongSerializer.
+
+--where selects by a field of a decoded or plain JSON value: path=value, path!=value, or for numbers <, <=, >, >=. A path alone tests
+that the field exists, and the path . is the whole value, also if it is plain text. Quote the condition, or the shell takes > for a
+redirection. A warning counts the records that could not be tested.
 
 Dates are in local time unless they include a time zone: 2026-01-31, "2026-01-31 12:00", 2026-01-31T12:00:00Z, yesterday, now, -1h.
 A bare number is an offset. For Unix time in seconds (10 digits) or milliseconds (13 digits), write timestamp:1769860800.
@@ -47,6 +54,8 @@ Examples:
   chronik consume orders payments --from -10 --format '%d %t %k %v\\n'
   chronik consume orders --from end --json | jq .value
   chronik consume orders --decode --where 'items[0].sku=A-7'
+  chronik consume orders --where 'total>890' --where-key .=order-4711
+  chronik consume counts --print-keys --key-format int64 --value-format double
   chronik consume orders --group billing --max 100
   chronik consume jobs --share workers --exec -- ./resize.sh --width 800`
 
@@ -117,16 +126,14 @@ export function command(world: () => DataWorld = realDataWorld): Command {
     )
     .option('--decode', 'print Avro, Protobuf and JSON Schema records as JSON')
     .option('--raw-keys', 'with --decode: decode only the values')
+    .addOption(formatOption('key'))
+    .addOption(formatOption('value'))
     .option(
-      '--where <path=value>',
-      'print only records with this field in the value; may be repeated',
+      '--where <condition>',
+      "print only records whose value meets this, such as id=7 or 'total>890'; may be repeated",
       collect,
     )
-    .option(
-      '--where-key <path=value>',
-      'the same for the key; the path . is the whole key',
-      collect,
-    )
+    .option('--where-key <condition>', 'the same for the key; the path . is the whole key', collect)
     .option('--json', 'print JSON lines')
     .option('-K, --print-keys', 'print the key before the value')
     .option('-k, --key-separator <text>', 'separator between key and value (default: a tab)')
@@ -140,15 +147,18 @@ export function command(world: () => DataWorld = realDataWorld): Command {
       if (typeof from === 'object' && 'timestampMs' in from && !plan.quiet) {
         here.say(`starting at ${formatLocalTime(from.timestampMs)}`)
       }
-      if (given.decode !== true) return run(here, plan, given)
-      const { ConsumeDecoding } = await import('../consume/decoding.ts')
-      const decoding = await ConsumeDecoding.open(here, given)
+      const decoding =
+        given.decode === true
+          ? await (await import('../consume/decoding.ts')).ConsumeDecoding.open(here, given)
+          : undefined
       try {
         await run(here, { ...plan, decoding }, given)
       } finally {
-        await decoding.close()
+        await decoding?.close()
       }
-      decoding.failIfIncomplete()
+      decoding?.failIfIncomplete()
+      plan.formats.failIfIncomplete()
+      plan.where.failIfUndecoded()
     })
 }
 
@@ -267,20 +277,27 @@ async function print(
   stopped: () => boolean,
 ): Promise<number> {
   const patience = new Patience(world, plan, endOf)
+  const notes = new FilterNotes(world, plan)
   let count = 0
   let ended = false
-  while (count < plan.max && !stopped()) {
+  // A group must not commit past a record that may be a match.
+  const mustStop = (): boolean => plan.group !== undefined && plan.where.needsDecoding
+  while (count < plan.max && !stopped() && !mustStop()) {
     const next = new Map<string, TopicPartition & { offset: number }>()
     const lines: Uint8Array[] = []
     const records = (await source.poll(POLL_MS)).filter(
       (record) => record.offset < (endOf.get(keyOf(record)) ?? Infinity),
     )
-    for (const record of (await plan.decoding?.decode(records)) ?? records) {
+    for (const decoded of (await plan.decoding?.decode(records)) ?? records) {
       if (count >= plan.max) break
+      const record = plan.formats.decode(decoded)
       const { topic, partition, offset } = record
+      const matches = plan.where.matches(record)
+      if (mustStop()) break
       next.set(keyOf(record), { topic, partition, offset: offset + 1 })
-      if (!plan.matches(record)) continue
+      if (!matches) continue
       plan.decoding?.report(record)
+      plan.formats.report(record)
       lines.push(plan.print(record))
       count++
     }
@@ -289,9 +306,12 @@ async function print(
     ended = plan.untilEnd && atEnd(source, endOf)
     if (ended) break
     patience.check(source)
+    if (!plan.untilEnd) notes.whileFollowing()
     if (!plan.quiet) world.progress?.(plural(count, 'record'))
   }
   if (!plan.quiet) world.progress?.('')
+  notes.atEnd()
+  if (mustStop()) plan.where.failIfUndecoded()
   // A calling script must not mistake a partial result for a complete one.
   if (plan.untilEnd && !ended && count < plan.max && !world.output.isClosed) {
     throw new Failure(`stopped before the end, after ${plural(count, 'record')}`)

@@ -111,6 +111,53 @@ test('the record browser adds decoded JSON on request, and filters on it', async
   assert.deepEqual(unknown, { id: 99, error: 'the registry has no schema with id 99' })
 })
 
+test('a condition on encoded records asks for --decode, and a group commits none of them', async () => {
+  const alone = await chronik('consume orders -e -q --where item=tea')
+  assert.match(
+    alone.said,
+    /could not test 3 of 3 records: 3 with a schema id in the value \(add --decode/,
+  )
+  const member = await chronik('consume orders -e --where item=tea --group picky')
+  assert.deepEqual([alone.code, member.code], [1, 1])
+  assert.equal((await chronik('consume orders -e --group picky --format %o,')).out, '0,1,3,')
+})
+
+test('plain text for a topic with a schema gets a warning, and the HTTP API encodes on request', async () => {
+  await chronik('schema register typed-value -', ORDER.replace('Order', 'Typed'))
+  await chronik('topic create typed --partitions 1')
+  const value = '{"id":1,"item":"a"}'
+  assert.match(
+    (await chronik('produce typed -q', value)).said,
+    /typed has a schema; add --schema typed-value/,
+  )
+  assert.equal((await chronik('produce typed -q --value-format string', value)).said, '')
+  const post = async (body: object): Promise<string> => {
+    const answer = await fetch(`http://${hostPort(node.http!)}/api/v1/topics/typed/records`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(body),
+    })
+    return answer.text()
+  }
+  assert.match(await post({ value }), /"warnings":.*typed-value exists/)
+  const valueSchema = 'typed-value'
+  assert.match(await post({ value: '{"id":"x"}', valueSchema }), /BAD_REQUEST.*does not match/)
+  assert.match(
+    await post({ value, key: '1.5', keyFormat: 'int64' }),
+    /BAD_REQUEST.*not a valid int64/,
+  )
+  assert.doesNotMatch(
+    await post({ value, valueSchema, key: BIG, keyFormat: 'int64' }),
+    /warnings|error/,
+  )
+  const { records } = await browse('typed', `decode=true&keyFormat=int64&key=${BIG}`)
+  assert.partialDeepStrictEqual(records, [
+    { offset: 3, keyDecoded: { format: 'int64', json: BIG }, valueDecoded: { json: value } },
+  ])
+  const newest = await fetch(`http://${hostPort(node.http!)}/api/v1/topics/typed/records?limit=1`)
+  assert.equal(((await newest.json()) as RecordPage).records.length, 1)
+})
+
 test('references are relative to the context of their schema', async () => {
   await chronik('schema register :.eu:order -', ORDER)
   const fields = [{ name: 'order', type: 'Order' }]

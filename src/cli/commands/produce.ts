@@ -11,6 +11,7 @@ import { positive, wholeNumber } from '../../base/given-values.ts'
 import { withHttp } from '../admin-client.ts'
 import { assignment, collect, timeoutMsOf, withAccess, withCluster } from '../cluster-access.ts'
 import type { DataWorld } from '../data-world.ts'
+import { formatOption, type FormatOptions, separatorOf } from '../format-options.ts'
 import { Failure, usage } from '../../base/failure.ts'
 import { REPEAT_MS } from '../../env/node/signals.ts'
 import { realDataWorld } from '../real-data-world.ts'
@@ -21,11 +22,12 @@ import {
   type TransactionPlan,
 } from '../produce/in-transaction.ts'
 import type { EncodingOptions } from '../produce/encoding.ts'
+import { mismatchWarning } from '../produce/expected-encoding.ts'
 import { checkInputFile, InputSender } from '../produce/input-sender.ts'
 import { type InputFormat, takesAnything } from '../record-input.ts'
 import { suggested } from '../suggestion.ts'
 
-interface Given extends EncodingOptions {
+interface Given extends EncodingOptions, FormatOptions {
   readonly keySeparator?: string
   readonly json?: boolean
   readonly csv?: boolean
@@ -58,7 +60,9 @@ because 1.234 means different numbers in different locales. Empty rows and colum
 a warning. If the header or the end of the table is ambiguous, the command fails and names the line.
 
 With --schema, each line, CSV row or --json "value" is encoded with the subject's schema (Avro, Protobuf or JSON Schema), after its
-schema id. CSV cells are converted to the types of their fields. The registry is reached at --http.
+schema id. CSV cells are converted to the types of their fields. The registry is reached at --http. --key-format and --value-format
+write what Kafka's standard serializers do, such as int64 for LongSerializer. A warning says if plain text goes to a topic that has a
+schema or binary keys; --value-format string or --key-format string confirms that text is meant.
 
 Text must be UTF-8, or UTF-16 as Windows writes it; use --encoding for other encodings. Invalid text is refused with its line number.
 
@@ -99,6 +103,8 @@ export function command(world: () => DataWorld = realDataWorld): Command {
     .option('--key-schema <subject>', "encode the keys with this subject's schema")
     .option('--key-schema-version <number>', 'with --key-schema: the version (default: latest)')
     .option('--key-message <name>', 'with --key-schema: the Protobuf message (default: the first)')
+    .addOption(formatOption('key').conflicts('keySchema'))
+    .addOption(formatOption('value').conflicts('schema'))
     .option('--trim', 'read lines as text: trim white space and skip blank lines')
     .option(
       '--encoding <name>',
@@ -144,11 +150,12 @@ export function command(world: () => DataWorld = realDataWorld): Command {
         if (here.inputFile !== undefined && !takesAnything(format)) {
           await checkInputFile(here, format, given.quiet === true)
         }
-        await withCluster(here, given, (cluster) =>
-          transaction === undefined
-            ? produceLines(here, cluster, given, format)
-            : produceInTransaction(here, cluster, format, transaction),
-        )
+        await withCluster(here, given, async (cluster) => {
+          const checked = { ...format, inspect: await mismatchWarning(here, cluster, given, topic) }
+          await (transaction === undefined
+            ? produceLines(here, cluster, given, checked)
+            : produceInTransaction(here, cluster, checked, transaction))
+        })
       } finally {
         await encoder?.close()
       }
@@ -161,10 +168,12 @@ function checkSchemaOptions(given: Given): void {
   if (given.keySchema === undefined && (given.keySchemaVersion ?? given.keyMessage) !== undefined)
     throw usage('--key-schema-version and --key-message need --key-schema')
   if (
-    given.keySchema !== undefined &&
+    (given.keySchema ?? given.keyFormat) !== undefined &&
     (given.json ?? given.keySeparator ?? given.keyColumn) === undefined
-  )
-    throw usage('--key-schema needs keys; give --key-separator, --key-column or --json')
+  ) {
+    const option = given.keySchema === undefined ? '--key-format' : '--key-schema'
+    throw usage(`${option} needs keys; give --key-separator, --key-column or --json`)
+  }
 }
 
 function readingFrom(path: string, world: DataWorld): DataWorld {
@@ -188,7 +197,11 @@ function opened(path: string): RepeatableInput | undefined {
 
 function formatOf(topic: string, given: Given): InputFormat {
   const { json = false, csv = false, trim = false, encoding, partition, header = [] } = given
-  const { keySeparator, keyColumn, delimiter, headerLine, lastLine } = given
+  const { keyColumn, headerLine, lastLine, keyFormat, valueFormat } = given
+  const [keySeparator, delimiter] = [separatorOf(given.keySeparator), separatorOf(given.delimiter)]
+  const hasBinaryValues = (valueFormat ?? 'string') !== 'string'
+  if (csv && hasBinaryValues)
+    throw usage('with --csv, each value is a JSON object; omit --value-format')
   if (json && csv) throw usage('give either --json or --csv')
   if (json && keySeparator !== undefined)
     throw usage('with --json, the key is the "key" field; omit --key-separator')
@@ -217,7 +230,10 @@ function formatOf(topic: string, given: Given): InputFormat {
     keyColumn,
     delimiter,
     ...tableLinesOf(given),
-    trim: trim || (kind === undefined && given.schema !== undefined),
+    trim: trim || (kind === undefined && (given.schema !== undefined || hasBinaryValues)),
+    ...((keyFormat ?? valueFormat) !== undefined && {
+      formats: { key: keyFormat, value: valueFormat },
+    }),
     encoding,
     keySeparator,
     partition: index,

@@ -36,7 +36,9 @@ export class ConsumeDecoding {
   }
 
   static async open(world: DataWorld, given: ConsumeOptions): Promise<ConsumeDecoding> {
-    const parts = given.rawKeys === true ? (['value'] as const) : (['key', 'value'] as const)
+    const parts: RecordPart[] = []
+    if (given.rawKeys !== true && given.keyFormat === undefined) parts.push('key')
+    if (given.valueFormat === undefined) parts.push('value')
     return new ConsumeDecoding(world, await RecordSchemas.open(world, given), parts)
   }
 
@@ -58,7 +60,8 @@ export class ConsumeDecoding {
     const part = this.#parts.find((one) => decoded?.[one]?.error !== undefined)
     if (part === undefined || ++this.#failed > WARNINGS_MAX) return
     const { schemaId, error } = decoded![part]!
-    const hint = part === 'key' ? ' (if the keys have no schema, use --raw-keys)' : ''
+    const hint =
+      part === 'key' ? ' (if the keys have no schema, use --key-format or --raw-keys)' : ''
     this.#world.say(
       `warning: cannot decode the ${part} at ${topic}-${partition} offset ${offset} with schema ${schemaIdText(schemaId)}: ${error}${hint}`,
     )

@@ -121,17 +121,20 @@ export class ShareWorker {
   }
 
   async #decoded(records: readonly SharedRecord[]): Promise<readonly PrintedRecord[]> {
-    const { decoding } = this.#options.plan
-    if (decoding === undefined) return records
-    const decoded = await decoding.decode(records)
-    for (const record of decoded) decoding.report(record)
+    const { decoding, formats } = this.#options.plan
+    const decoded = ((await decoding?.decode(records)) ?? records).map((one) => formats.decode(one))
+    for (const record of decoded) {
+      decoding?.report(record)
+      formats.report(record)
+    }
     return decoded
   }
 
   async #execute(command: NonNullable<SharePlan['command']>, record: SharedRecord): Promise<void> {
     const { world, plan } = this.#options
     const printed = (await this.#decoded([record]))[0]!
-    const error = printed.decoded?.value?.error ?? printed.decoded?.key?.error
+    const { key, value } = { ...printed.decoded, ...printed.primitives }
+    const error = value?.error ?? key?.error
     this.#job = world.startJob({
       program: command.program,
       args: command.args,

@@ -1,36 +1,105 @@
-// `chronik consume --where`: selects records by the fields of JSON keys and values, as the console does.
+// `chronik consume --where`: selects records by the fields of JSON keys and values, as the console does, and says what it could not test.
 
-import { fieldFilter } from '../../admin/api/record-filter.ts'
+import { parseCondition } from '../../admin/api/field-condition.ts'
+import { FieldFilter } from '../../admin/api/field-filter.ts'
 import { ApiError } from '../../admin/errors.ts'
-import { usage } from '../../base/failure.ts'
+import { Failure, usage } from '../../base/failure.ts'
+import { visibleText } from '../../base/visible-text.ts'
+import type { RecordPart } from '../../schemas/records/decoder.ts'
+import { plural } from '../amounts.ts'
 import type { PrintedRecord } from '../record-text.ts'
+import { shellWord } from '../shell-words.ts'
 
 export interface WhereOptions {
   readonly where?: readonly string[]
   readonly whereKey?: readonly string[]
 }
 
-/** A key or value that failed to decode passes, because it may be a match. */
-export function whereFilter(given: WhereOptions): (record: PrintedRecord) => boolean {
-  const conditions = [
-    ...(given.whereKey ?? []).map((text) => ['key', conditionOf(text, '--where-key')] as const),
-    ...(given.where ?? []).map((text) => ['value', conditionOf(text, '--where')] as const),
-  ]
-  return (record) =>
-    conditions.every(
-      ([part, holds]) => record.decoded?.[part]?.error !== undefined || holds(record[part]),
-    )
+interface Condition {
+  readonly part: RecordPart
+  readonly text: string
+  readonly filter: FieldFilter
 }
 
-/** `path=value`, or a path alone for a field that exists. A quoted name may contain `=`. */
-function conditionOf(text: string, option: string): (bytes: Uint8Array | null) => boolean {
-  const [, path = '', wanted] = /^((?:\["(?:[^"\\]|\\.)*"\]|[^=])*)(?:=(.*))?$/s.exec(text) ?? []
-  if (path === '' || /[!<>]$/.test(path)) {
-    throw usage(`${option}: expected path=value, such as order.id=7, but got ${text}`)
+const OPTIONS: Readonly<Record<RecordPart, string>> = { key: '--where-key', value: '--where' }
+
+export class WhereFilter {
+  readonly #conditions: readonly Condition[]
+
+  constructor(given: WhereOptions) {
+    this.#conditions = [
+      ...(given.whereKey ?? []).map((text) => conditionOf(text, 'key')),
+      ...(given.where ?? []).map((text) => conditionOf(text, 'value')),
+    ]
   }
+
+  /** A key or value that failed to decode passes, because it may be a match. Every condition sees and counts every record. */
+  matches(record: PrintedRecord): boolean {
+    let passes = true
+    for (const { part, filter } of this.#conditions) {
+      if ((record.primitives?.[part] ?? record.decoded?.[part])?.error !== undefined) continue
+      const json = record.primitives?.[part]?.json
+      const seen = json === undefined ? record : { ...record, [part]: Buffer.from(json) }
+      if (!filter.matches(seen)) passes = false
+    }
+    return passes
+  }
+
+  /** One line for each condition that could not test some records. Unless `quiet`, also for one that matched nothing. */
+  notes(quiet: boolean): string[] {
+    return this.#conditions.flatMap((condition) => noteOf(condition, quiet) ?? []).map(visibleText)
+  }
+
+  /** Whether a record that may be a match was skipped only because it was not decoded. */
+  get needsDecoding(): boolean {
+    return this.#conditions.some(({ filter }) => filter.counts.encoded > 0)
+  }
+
+  /** A calling script must not mistake a partial result for a complete one. */
+  failIfUndecoded(): void {
+    if (!this.needsDecoding) return
+    throw new Failure('the conditions need --decode for records that have a schema')
+  }
+}
+
+function conditionOf(text: string, part: RecordPart): Condition {
   try {
-    return fieldFilter(path, wanted, `${option}: ${path}`)
+    return { part, text, filter: new FieldFilter(parseCondition(text, OPTIONS[part]), part) }
   } catch (error) {
     throw error instanceof ApiError ? usage(error.message) : error
   }
+}
+
+function noteOf({ part, text, filter }: Condition, quiet: boolean): string | undefined {
+  const { counts, matched, example, similarPath } = filter
+  const { tested, noField, notComparable, notJson, binary, encoded } = counts
+  const untested = noField + notComparable + notJson + binary + encoded
+  const name = `${OPTIONS[part]} ${shellWord(text)}`
+  // Optional fields and tombstones are normal.
+  if (quiet && untested === (tested > 0 ? noField : 0)) return undefined
+  if (untested === 0) {
+    if (matched > 0 || example === undefined) return undefined
+    return `${name} matched none of ${plural(tested, 'record')}; one of them has ${example}`
+  }
+  const whole = shellWord(`.=${/[=<>]/.test(text) ? 'TEXT' : text}`)
+  const format = `--${part}-format, such as int64`
+  const reasons: readonly (readonly [number, string])[] = [
+    [encoded, `with a schema id in the ${part} (add --decode; for a binary number, ${format})`],
+    [binary, `with a binary ${part} (add ${format})`],
+    [
+      notJson,
+      `whose ${part} is not JSON with fields (${OPTIONS[part]} ${whole} compares the whole ${part})`,
+    ],
+    [
+      noField,
+      `without that field${similarPath === undefined ? '' : ` (did you mean ${similarPath}?)`}`,
+    ],
+    [notComparable, `where the field cannot be compared with that value (it is ${example})`],
+  ]
+  const other =
+    matched === 0 && tested > 0 && notComparable === 0 && example !== undefined
+      ? `. Of the others, one has ${example}`
+      : ''
+  const listed = reasons.filter(([count]) => count > 0).map(([count, why]) => `${count} ${why}`)
+  return `warning: ${name} could not test ${untested} of ${plural(tested + untested, 'record')}: ${listed.join('; ')}${other}`
 }

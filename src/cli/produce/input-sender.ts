@@ -56,6 +56,7 @@ export class InputSender {
     })) {
       for (const record of records) {
         if (tally.first !== undefined) return
+        this.#format.inspect?.(record)
         await producer.whenRoom()
         producer.send(record).then(
           () => tally.add(record),

@@ -1,8 +1,6 @@
 // What `consume --decode` and `produce --schema` need of the registry: schemas with their references, and the thread that runs codecs.
 
 import { usage } from '../../base/failure.ts'
-import { isLoopback } from '../../base/hosts.ts'
-import { callHttp } from '../../env/node/http-client.ts'
 import { NodeWorkers } from '../../env/node/node-workers.ts'
 import { referencedSubject } from '../../registry/state/table.ts'
 import { type RecordCodecs, recordCodecs } from '../../schemas/records/codecs.ts'
@@ -11,17 +9,15 @@ import type { FramedSchemaId } from '../../schemas/records/framing.ts'
 import type { ReferencedSchema, SchemaSource } from '../../schemas/schema.ts'
 import { HTTP_ENVIRONMENT } from '../access-variables.ts'
 import type { AdminAccess } from '../admin-client.ts'
-import { type AccessOptions, commandConfigOf, givenBootstrap } from '../cluster-access.ts'
+import type { AccessOptions } from '../cluster-access.ts'
 import type { DataWorld } from '../data-world.ts'
-import { RegistryClient, type SchemaJson, subjectSegment } from './registry-client.ts'
+import { registryOfCluster } from './cluster-registry.ts'
+import { type RegistryClient, type SchemaJson, subjectSegment } from './registry-client.ts'
 
 export interface SubjectSchema extends SchemaSource {
   readonly id: number
   readonly version: number
 }
-
-/** The Kafka ports of the nodes whose HTTP ports are the default of `--http`. */
-const DEFAULT_KAFKA_PORTS = [9092, 9093, 9094]
 
 export class RecordSchemas {
   /** The caller closes it. */
@@ -34,14 +30,18 @@ export class RecordSchemas {
   }
 
   static async open(world: DataWorld, given: AccessOptions & AdminAccess): Promise<RecordSchemas> {
-    await refuseUnrelatedRegistry(world, given)
-    const adminWorld = { ...world, workingDirectory: world.absolute('.'), callHttp }
+    const registry = await registryOfCluster(world, given)
+    if (registry === undefined) {
+      throw usage(
+        `the schema registry is on the cluster's HTTP port; give it with --http host:port or $${HTTP_ENVIRONMENT}`,
+      )
+    }
     const codecs = recordCodecs({
       timers: world.env.timers,
       workers: new NodeWorkers(),
       host: { compute: (work) => work() },
     })
-    return new RecordSchemas(await RegistryClient.open(adminWorld, given), codecs)
+    return new RecordSchemas(registry, codecs)
   }
 
   /** The schema, or why there is none. Fails if the registry is unavailable or denies access. */
@@ -96,20 +96,4 @@ export class RecordSchemas {
     await visit(root, rootSubject)
     return { type: root.schemaType ?? 'AVRO', text: root.schema, references }
   }
-}
-
-/** The ids of a local development cluster mean other schemas than those of the cluster that has the records. */
-async function refuseUnrelatedRegistry(
-  world: DataWorld,
-  given: AccessOptions & AdminAccess,
-): Promise<void> {
-  const config = await commandConfigOf(world, given)
-  if ((given.http ?? world.environment[HTTP_ENVIRONMENT] ?? config?.http) !== undefined) return
-  const isDefault = givenBootstrap(world, given, config).every(
-    ({ host, port }) => isLoopback(host) && DEFAULT_KAFKA_PORTS.includes(port),
-  )
-  if (isDefault) return
-  throw usage(
-    `the schema registry is on the cluster's HTTP port; give it with --http host:port or $${HTTP_ENVIRONMENT}`,
-  )
 }

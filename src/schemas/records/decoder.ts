@@ -170,6 +170,10 @@ export class RecordDecoder<Schema extends SchemaSource = SchemaSource> {
   }
 }
 
+/** Whether the key or value names a schema, as far as its bytes tell. */
+export const isFramed = (record: FramedRecord, part: RecordPart): boolean =>
+  frameOf(record, part) !== undefined
+
 function frameOf(
   record: FramedRecord,
   part: RecordPart,

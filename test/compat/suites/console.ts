@@ -7,6 +7,7 @@ import { openBrowser } from '../../../verify/processes/browser.ts'
 import { equal } from '../clients/host.ts'
 import { ConsolePage } from '../console-page.ts'
 import type { Context, Suite, Test } from '../suite.ts'
+import { encodingTests } from './console-encodings.ts'
 import { exactTests } from './console-exact.ts'
 import { failureTests } from './console-failures.ts'
 import { linkTests } from './console-links.ts'
@@ -41,6 +42,7 @@ export const consoleSuite: Suite = {
       viewTests,
       useTests,
       exactTests,
+      encodingTests,
       transactionTests,
       linkTests,
       securityTests,

@@ -17,9 +17,10 @@ import {
 } from '../leaders.ts'
 import type { OperationInput } from '../operation.ts'
 import { RECORDS_DEFAULT, type recordOperations } from '../operations/records.ts'
-import { bytesFrom, headersFrom, recordJson } from '../record-json.ts'
+import { headersFrom, recordJson } from '../record-json.ts'
 import { BrowserDecoding } from '../record-decoding.ts'
-import { recordFilter } from '../record-filter.ts'
+import { encodedRecord } from '../record-encoding.ts'
+import { RecordFilter } from '../record-filter.ts'
 import { parseOffsets, offsetsText, olderOffsets, type ReadRange } from '../record-pages.ts'
 import { scanRecords } from '../record-scan.ts'
 import { timeOf } from '../times.ts'
@@ -30,11 +31,14 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
   records: async ({ params: { name: topic }, query }, here, _may, _visit, meter, asker) => {
     const start = startOf(query)
     const partitions = chosen(here, topic, { query, start })
-    const filter = recordFilter(query)
+    const filter = new RecordFilter(query)
     let matched = 0
+    const formats = { key: query.keyFormat, value: query.valueFormat }
+    const useRegistry = query.decode === 'true'
+    const decodes = useRegistry || (formats.key ?? formats.value) !== undefined
     const decoding =
-      query.decode === 'true' && here.registry !== undefined && asker !== undefined
-        ? new BrowserDecoding(here, here.registry, topic, asker)
+      decodes && here.registry !== undefined && asker !== undefined
+        ? new BrowserDecoding(here, here.registry, { topic, asker, formats, useRegistry })
         : undefined
     const filtersContent = (query.key ?? query.contains ?? query.jsonPath) !== undefined
     const { ranges, result, decoded } = await withScanSlot(here, async () => {
@@ -46,10 +50,10 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
         topic,
         partitions: ranges,
         isolation: query.isolation,
-        limit: start.kind === 'latest' ? start.count : query.limit,
+        limit: start.kind === 'latest' ? start.count : (query.limit ?? RECORDS_DEFAULT),
         newest: start.kind === 'latest',
         decode: filtersContent ? decoding?.forFilters.bind(decoding) : undefined,
-        matches: (record) => filter(record) && ++matched > 0,
+        matches: (record) => filter.matches(record) && ++matched > 0,
         onRead: (bytes) => meter.fetched(bytes),
       })
       return { ranges, result, decoded: await decoding?.forResponse(result.records) }
@@ -62,24 +66,33 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
       atEnd: result.done,
       scanned: result.scanned,
       ...(decoding !== undefined && decoding.undecoded > 0 && { undecoded: decoding.undecoded }),
+      ...filter.report(),
     }
   },
 
-  produce: async ({ params: { name: topic }, body }, here) => {
+  produce: async ({ params: { name: topic }, body }, here, _may, _visit, _meter, asker) => {
     const { partition, base64, headers = [] } = body
     if (topic === LINK_LEDGER_TOPIC) {
       throw new ApiError('BAD_REQUEST', `only a cluster link writes to ${topic}`)
     }
     checkPartitions(here, topic, partition === undefined ? [] : [partition])
+    const { warnings, ...content } = await encodedRecord(here, asker, {
+      topic,
+      body,
+      headers: headersFrom(headers, base64),
+    })
     const produced = await here.kafka.producer.send({
       topic,
       ...(partition === undefined ? {} : { partition }),
-      key: bytesFrom(body.key, { base64, field: 'key' }),
-      value: bytesFrom(body.value, { base64, field: 'value' }),
-      headers: headersFrom(headers, base64),
+      ...content,
     })
     const { offset, timestampMs } = produced
-    return { partition: produced.partition, offset, timestampMs }
+    return {
+      partition: produced.partition,
+      offset,
+      timestampMs,
+      ...(warnings.length > 0 && { warnings }),
+    }
   },
 }
 
@@ -93,7 +106,8 @@ type Start =
       readonly offsets?: ReadonlyMap<number, number>
     }
 
-function startOf({ offset, time, from, latest, before, partition }: Query): Start {
+function startOf({ offset, time, from, latest, limit, before, partition }: Query): Start {
+  const count = Math.min(latest ?? limit ?? RECORDS_DEFAULT, limit ?? Infinity)
   const given = Object.entries({ offset, time, from, latest }).filter(
     ([, one]) => one !== undefined,
   )
@@ -108,11 +122,11 @@ function startOf({ offset, time, from, latest, before, partition }: Query): Star
         '"before" cannot be combined with "offset", "time", "from" or "partition"',
       )
     }
-    return { kind: 'latest', count: latest ?? RECORDS_DEFAULT, offsets: parseOffsets(before) }
+    return { kind: 'latest', count, offsets: parseOffsets(before) }
   }
   if (offset !== undefined) return { kind: 'offset', offset }
   if (time !== undefined) return { kind: 'time', timeMs: timeOf(time, 'time') }
-  if (from === undefined) return { kind: 'latest', count: latest ?? RECORDS_DEFAULT }
+  if (from === undefined) return { kind: 'latest', count }
   if (partition !== undefined) {
     throw new ApiError('BAD_REQUEST', '"from" already names the partitions: omit "partition"')
   }

@@ -1,6 +1,7 @@
 // The records of a topic: read by offset, time and content, and written.
 
 import * as z from 'zod/mini'
+import { PRIMITIVE_FORMATS } from '../../../base/primitive-formats.ts'
 import { AclOperation } from '../../../security/rights.ts'
 import { about, index, jsonBytes, named, text, whole } from '../fields.ts'
 import type { Operation } from '../operation.ts'
@@ -23,6 +24,8 @@ const time = (): z.ZodMiniString => z.string().check(z.minLength(1), z.maxLength
 const offsets = (): z.ZodMiniString =>
   z.string().check(z.regex(/^\d{1,10}:\d{1,15}(,\d{1,10}:\d{1,15})*$/))
 
+const format = (description: string) => about(description, z.optional(z.enum(PRIMITIVE_FORMATS)))
+
 const header = z.strictObject({
   key: z.string(),
   keyBase64: about('The exact bytes of a key that is not valid UTF-8.', z.optional(z.string())),
@@ -35,6 +38,7 @@ const decoded = named(
     id: about('The schema id that the record names.', z.optional(whole())),
     guid: about('The schema GUID that the record names instead of an id.', z.optional(z.string())),
     type: z.optional(z.enum(['AVRO', 'PROTOBUF', 'JSON'])),
+    format: format('The format that was asked for, instead of a schema.'),
     subject: about('A subject that has the schema.', z.optional(z.string())),
     version: z.optional(whole()),
     message: about('The full name of the Protobuf message.', z.optional(z.string())),
@@ -52,6 +56,10 @@ const record = named(
     partition: index(),
     offset: whole(),
     timestampMs: about('Milliseconds since 1970; -1 if the record has no timestamp.', z.int()),
+    exactTimestamp: about(
+      'The digits of a timestamp beyond 2^53, for which `timestampMs` is the nearest safe integer.',
+      z.optional(z.string()),
+    ),
     key: jsonBytes,
     value: jsonBytes,
     headers: z.array(header),
@@ -121,12 +129,12 @@ export const recordOperations = {
         z._default(z.enum(['read_committed', 'read_uncommitted']), 'read_committed'),
       ),
       limit: about(
-        `The maximum number of records; default ${RECORDS_DEFAULT}.`,
-        z._default(whole(1, RECORDS_MAX), RECORDS_DEFAULT),
+        `The maximum number of records; default ${RECORDS_DEFAULT}, or the value of \`latest\`.`,
+        z.optional(whole(1, RECORDS_MAX)),
       ),
       key: about('Only records with exactly this key.', z.optional(z.string())),
       contains: about(
-        'Only records whose key or value contains this text; case-sensitive.',
+        'Only records whose key or value contains this text, also if JSON escapes it; case-sensitive.',
         z.optional(text(1000)),
       ),
       headerKey: about(
@@ -138,12 +146,14 @@ export const recordOperations = {
         z.optional(z.string()),
       ),
       jsonPath: about(
-        'Only records whose value is JSON and has a field at this path, such as `order.id`, `items[0].sku`, `["name.with.dots"]`.',
+        'Only records whose value is JSON and has a field at this path, such as `order.id`, `items[0].sku`, `["name.with.dots"]`. ' +
+          'The path `.` is the whole value, also if it is plain text. Without `jsonValue`, it may be a condition such as `total>100`, ' +
+          'with `=`, `!=`, or for numbers `<`, `<=`, `>`, `>=`.',
         z.optional(text(1000)),
       ),
       jsonValue: about(
-        'The value that the JSON field selected by `jsonPath` must have: a string without its quotes, a number (compared ' +
-          'exactly), `true`, `false` or `null`.',
+        'The value that the JSON field selected by `jsonPath` must have: a string, a number (compared exactly), ' +
+          '`true`, `false` or `null`. It may begin with an operator, as in `>100`; double quotes make it a plain string.',
         z.optional(z.string()),
       ),
       jsonIn: about(
@@ -155,6 +165,11 @@ export const recordOperations = {
           'filters apply to its JSON. The caller needs Read on a subject that has the schema, and on the subjects that it references.',
         z.optional(z.enum(['true', 'false'])),
       ),
+      keyFormat: format(
+        "Decodes keys that one of Kafka's standard serializers wrote, as `keyDecoded`, instead of using the registry. The filters " +
+          'apply to the result. With `string`, keys are not decoded.',
+      ),
+      valueFormat: format('The same for values.'),
     }),
     answer: z.strictObject({
       records: z.array(record),
@@ -176,6 +191,38 @@ export const recordOperations = {
       undecoded: about(
         'The number of scanned records that failed to decode, so that the filters saw their raw bytes. Absent if there are none.',
         z.optional(whole()),
+      ),
+      untested: about(
+        'The scanned records that `key`, `contains` or `headerValue` rejected, and whose bytes are not text. Absent if there are none.',
+        z.optional(
+          z.strictObject({
+            encoded: about('The value names a schema; give `decode=true`.', whole()),
+            binaryKeys: about('Give `keyFormat` or `decode=true`.', whole()),
+            binaryValues: about('Give `valueFormat`.', whole()),
+            binaryHeaders: whole(),
+          }),
+        ),
+      ),
+      field: about(
+        'With `jsonPath`: what became of the scanned records that passed the other filters. Each is counted once.',
+        z.optional(
+          z.strictObject({
+            tested: about('The condition was true or false.', whole()),
+            noField: about('Null, or JSON without the field.', whole()),
+            notComparable: about('The field has a type that the operator does not take.', whole()),
+            notJson: about('Text that is not a JSON object or array.', whole()),
+            binary: whole(),
+            encoded: about('Names a schema, and was not decoded.', whole()),
+            example: about(
+              'What the field holds in a record that did not match, shortened.',
+              z.optional(z.string()),
+            ),
+            similarPath: about(
+              'A path that the records have, if the given one never occurred.',
+              z.optional(z.string()),
+            ),
+          }),
+        ),
       ),
     }),
     errors: ['UNKNOWN_TOPIC_OR_PARTITION'],
@@ -207,8 +254,31 @@ export const recordOperations = {
         'The key, the value and the header values are base64 instead of text.',
         z._default(z.boolean(), false),
       ),
+      valueSchema: about(
+        'Encodes the value, which is JSON text, with the latest version of this subject. The caller needs Read on the subject.',
+        z.optional(text(1000)),
+      ),
+      valueMessage: about(
+        'The Protobuf message; by default, the first of the schema.',
+        z.optional(text(1000)),
+      ),
+      valueFormat: format(
+        "Encodes the value as one of Kafka's standard serializers does. With `string`, it is written as it is.",
+      ),
+      keySchema: about('As `valueSchema`. A string key needs no quotes.', z.optional(text(1000))),
+      keyMessage: z.optional(text(1000)),
+      keyFormat: format('As `valueFormat`.'),
     }),
-    answer: z.strictObject({ partition: index(), offset: whole(), timestampMs: z.int() }),
+    answer: z.strictObject({
+      partition: index(),
+      offset: whole(),
+      timestampMs: z.int(),
+      warnings: about(
+        'Present if the key or value was written with neither a schema nor a format, although the registry has the subject ' +
+          '`TOPIC-key` or `TOPIC-value`.',
+        z.optional(z.array(z.string())),
+      ),
+    }),
     status: 201,
     errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_RECORD', 'MESSAGE_TOO_LARGE', 'TIMED_OUT'],
   },

@@ -1,0 +1,37 @@
+// What the filters of a search could and could not test, summed over its pages.
+
+import type { RecordPage } from '../api/types.ts'
+
+export interface ScanCounts {
+  readonly scanned: number
+  /** Scanned records that the filters saw undecoded. */
+  readonly undecoded: number
+  readonly untested: RecordPage['untested']
+  readonly field: RecordPage['field']
+}
+
+export const NO_COUNTS: ScanCounts = {
+  scanned: 0,
+  undecoded: 0,
+  untested: undefined,
+  field: undefined,
+}
+
+export function withPage(before: ScanCounts, page: RecordPage): ScanCounts {
+  return {
+    scanned: before.scanned + page.scanned,
+    undecoded: before.undecoded + (page.undecoded ?? 0),
+    untested: summed(before.untested, page.untested),
+    field: summed(before.field, page.field),
+  }
+}
+
+/** Adds the numbers. Of the other fields, the first is kept. */
+function summed<T extends object>(a: T | undefined, b: T | undefined): T | undefined {
+  if (a === undefined || b === undefined) return a ?? b
+  const sums = Object.entries(a).map(([name, value]: [string, unknown]) => [
+    name,
+    typeof value === 'number' ? value + (b[name as keyof T] as number) : value,
+  ])
+  return { ...b, ...(Object.fromEntries(sums) as T) }
+}

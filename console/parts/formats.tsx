@@ -1,0 +1,84 @@
+// Selects how keys and values are read that one of Kafka's standard serializers wrote.
+
+import {
+  formatsOfSize,
+  PRIMITIVE_FORMATS,
+  type PrimitiveFormat,
+} from '../../src/base/primitive-formats.ts'
+import type { RecordRow } from '../api/types.ts'
+import type { Search } from '../live/records.ts'
+
+export type Part = 'key' | 'value'
+
+export const FORMAT_NAMES: Readonly<Record<PrimitiveFormat, string>> = {
+  string: 'text',
+  int16: 'int16 (Short)',
+  int32: 'int32 (Integer)',
+  int64: 'int64 (Long)',
+  float: 'float',
+  double: 'double',
+  boolean: 'boolean',
+  uuid: 'UUID',
+  'uuid-bytes': 'UUID (16 bytes)',
+  hex: 'hex',
+}
+
+export const PART_NAMES: Readonly<Record<Part, string>> = { key: 'Key', value: 'Value' }
+
+export const formatOf = (text: string | undefined): '' | PrimitiveFormat =>
+  PRIMITIVE_FORMATS.find((format) => format === text) ?? ''
+
+interface Props {
+  readonly part: Part
+  readonly search: Search
+  readonly find: (changed: Partial<Search>) => void
+}
+
+export function FormatSelect({ part, search, find }: Props) {
+  return (
+    <select
+      class="format"
+      aria-label={`${PART_NAMES[part]} format`}
+      value={search[`${part}Format`]}
+      onChange={(event) => find({ [`${part}Format`]: formatOf(event.currentTarget.value) })}
+    >
+      <option value="">{PART_NAMES[part]}s: auto</option>
+      {PRIMITIVE_FORMATS.map((format) => (
+        <option key={format} value={format}>
+          {PART_NAMES[part]}s: {FORMAT_NAMES[format]}
+        </option>
+      ))}
+    </select>
+  )
+}
+
+/** The formats that every key or value fits by its size, if some are binary and none was decoded. */
+export function likelyFormats(records: readonly RecordRow[], part: Part): PrimitiveFormat[] {
+  const given = records.filter((record) => record[part] !== null)
+  const [size, otherSize] = new Set(given.map((record) => record[`${part}Bytes`]))
+  const isRaw =
+    given.some((record) => 'base64' in record[part]!) &&
+    given.every((record) => record[`${part}Decoded`]?.json === undefined)
+  return isRaw && size !== undefined && otherSize === undefined ? formatsOfSize(size) : []
+}
+
+/** Offers the likely formats, or says how many messages do not have the selected one. */
+export function FormatNote(props: Props & { readonly records: readonly RecordRow[] }) {
+  const { part, search, find, records } = props
+  const format = search[`${part}Format`]
+  const unfit = records.filter((record) => record[`${part}Decoded`]?.error !== undefined).length
+  const likely = likelyFormats(records, part)
+  if (format === '' ? likely.length === 0 : unfit === 0) return null
+  return (
+    <p class="found">
+      {format === ''
+        ? `The ${part}s are binary.`
+        : `Not ${FORMAT_NAMES[format]}, and shown raw: ${unfit} of the ${part}s.`}
+      {likely.map((one) => (
+        <button key={one} type="button" onClick={() => find({ [`${part}Format`]: one })}>
+          Show {part}s as {FORMAT_NAMES[one]}
+        </button>
+      ))}
+    </p>
+  )
+}

@@ -1,0 +1,183 @@
+// How the produce dialog encodes a key or value. It starts with what the topic's consumers expect, and warns of plain text there.
+
+import { useState } from 'preact/hooks'
+import { PRIMITIVE_FORMATS, type PrimitiveFormat } from '../../src/base/primitive-formats.ts'
+import { ApiError, type Api } from '../api/client.ts'
+import type { Search } from '../live/records.ts'
+import { useAnswer } from '../live/use-answer.ts'
+import { Field } from './dialog.tsx'
+import { FORMAT_NAMES, formatOf, likelyFormats, PART_NAMES, type Part } from './formats.tsx'
+import { Caveat } from './state.tsx'
+
+type Encoding = 'schema' | PrimitiveFormat
+
+/** What is known of the keys or the values of a topic. */
+interface Expected {
+  /** The subject that is named after the topic, or else that of its newest message. */
+  readonly subject: string | undefined
+  /** For Protobuf, that of its newest message. */
+  readonly message: string | undefined
+  readonly binaryFormats: readonly PrimitiveFormat[]
+  /** False if the registry or the topic could not be read. */
+  readonly isComplete: boolean
+}
+
+const LOOKUP_MS_MAX = 3000
+const SAMPLE = 10
+
+const PARTS: readonly Part[] = ['key', 'value']
+
+interface Encodings {
+  /** The topic was examined, or could not be. */
+  readonly isReady: boolean
+  readonly expected: Readonly<Record<Part, Expected>> | undefined
+  readonly requestFields: object
+  readonly of: (part: Part) => Encoding
+  readonly choose: (part: Part, encoding: Encoding) => void
+}
+
+export function useEncodings(search: Search): Encodings {
+  const { topic } = search
+  const [chosen, setChosen] = useState<{ readonly [P in Part]?: Encoding }>({})
+  const { data: expected, error } = useAnswer(`expected ${topic}`, (api, signal) =>
+    expectedOf(api, topic, signal),
+  )
+  const of = (part: Part): Encoding =>
+    chosen[part] ?? defaultEncoding(search, part, expected?.[part])
+  return {
+    isReady: (expected ?? error) !== undefined,
+    expected,
+    requestFields: {
+      ...encodingFields('key', of('key'), expected?.key),
+      ...encodingFields('value', of('value'), expected?.value),
+    },
+    of,
+    choose: (part, encoding) => setChosen({ ...chosen, [part]: encoding }),
+  }
+}
+
+/** `given`: the parts that are not null. */
+export function EncodingFields(props: {
+  readonly encodings: Encodings
+  readonly given: Readonly<Record<Part, boolean>>
+}) {
+  const { expected, of, choose } = props.encodings
+  return (
+    <>
+      <div class="columns">
+        {PARTS.map((part) => (
+          <EncodingField
+            key={part}
+            part={part}
+            expected={expected?.[part]}
+            value={of(part)}
+            onChange={(encoding) => choose(part, encoding)}
+          />
+        ))}
+      </div>
+      {PARTS.filter((part) => props.given[part]).map((part) => (
+        <EncodingWarning key={part} part={part} expected={expected?.[part]} encoding={of(part)} />
+      ))}
+    </>
+  )
+}
+
+async function expectedOf(
+  api: Api,
+  topic: string,
+  gone: AbortSignal,
+): Promise<Readonly<Record<Part, Expected>>> {
+  const signal = AbortSignal.any([gone, AbortSignal.timeout(LOOKUP_MS_MAX)])
+  const unknown = (error: unknown): undefined => {
+    if (!(error instanceof ApiError) && !signal.aborted) throw error
+  }
+  const [subjects, page] = await Promise.all([
+    api.registry<string[]>('/subjects', { subjectPrefix: `${topic}-` }, signal).catch(unknown),
+    api
+      .get('/topics/{name}/records', { name: topic, latest: SAMPLE, decode: 'true' }, signal)
+      .catch(unknown),
+  ])
+  const records = page?.records ?? []
+  const of = (part: Part): Expected => {
+    const newest = records
+      .map((one) => one[`${part}Decoded`])
+      .findLast((one) => one?.json !== undefined)
+    return {
+      subject: subjects?.find((name) => name === `${topic}-${part}`) ?? newest?.subject,
+      message: newest?.message,
+      binaryFormats: likelyFormats(records, part),
+      isComplete: subjects !== undefined && page !== undefined,
+    }
+  }
+  return { key: of('key'), value: of('value') }
+}
+
+/** The format in which the list shows the part, or else the topic's schema. */
+function defaultEncoding(search: Search, part: Part, expected: Expected | undefined): Encoding {
+  return search[`${part}Format`] || (expected?.subject === undefined ? 'string' : 'schema')
+}
+
+/** The fields of the request. Plain text names no format unless the reader was warned, so that the node can still warn. */
+function encodingFields(part: Part, encoding: Encoding, expected: Expected | undefined): object {
+  const { subject, message } = expected ?? {}
+  if (encoding === 'schema') return { [`${part}Schema`]: subject, [`${part}Message`]: message }
+  return encoding === 'string' && subject === undefined ? {} : { [`${part}Format`]: encoding }
+}
+
+function EncodingField(props: {
+  readonly part: Part
+  readonly expected: Expected | undefined
+  readonly value: Encoding
+  readonly onChange: (encoding: Encoding) => void
+}) {
+  const { part, expected, value, onChange } = props
+  return (
+    <Field label={`${PART_NAMES[part]} encoding`}>
+      <select
+        value={value}
+        onChange={(event) => onChange(formatOf(event.currentTarget.value) || 'schema')}
+      >
+        {expected?.subject !== undefined && (
+          <option value="schema">
+            JSON, with the schema {expected.subject}
+            {expected.message !== undefined && ` (${expected.message})`}
+          </option>
+        )}
+        {PRIMITIVE_FORMATS.map((format) => (
+          <option key={format} value={format}>
+            {FORMAT_NAMES[format]}
+          </option>
+        ))}
+      </select>
+    </Field>
+  )
+}
+
+function EncodingWarning(props: {
+  readonly part: Part
+  readonly expected: Expected | undefined
+  readonly encoding: Encoding
+}) {
+  const { part, expected, encoding } = props
+  if (expected === undefined || encoding === 'schema') return null
+  const { subject, binaryFormats, isComplete } = expected
+  if (subject !== undefined) {
+    return (
+      <Caveat>
+        This topic's {part}s have the schema {subject}. Its consumers may fail on a {part} that is
+        written without it.
+      </Caveat>
+    )
+  }
+  if (encoding !== 'string') return null
+  if (binaryFormats.length > 0) {
+    const names = binaryFormats.map((format) => FORMAT_NAMES[format]).join(' or ')
+    return (
+      <Caveat>
+        This topic's newest {part}s are binary, perhaps {names}. Its consumers may fail on text.
+      </Caveat>
+    )
+  }
+  if (isComplete || part === 'key') return null
+  return <Caveat>The console could not check whether this topic has a schema.</Caveat>
+}

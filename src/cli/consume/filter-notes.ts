@@ -1,0 +1,32 @@
+// When `chronik consume` says what its conditions could not test: at the end, and once earlier while it follows a topic without an end.
+
+import type { Plan } from '../consume-plan.ts'
+import type { DataWorld } from '../data-world.ts'
+
+const FIRST_NOTE_MS = 2000
+
+export class FilterNotes {
+  readonly #world: DataWorld
+  readonly #plan: Plan
+  #dueMs: number
+  #said: readonly string[] = []
+
+  constructor(world: DataWorld, plan: Plan) {
+    this.#world = world
+    this.#plan = plan
+    this.#dueMs = world.env.clock.monotonicMs() + FIRST_NOTE_MS
+  }
+
+  whileFollowing(): void {
+    const nowMs = this.#world.env.clock.monotonicMs()
+    if (this.#said.length > 0 || nowMs < this.#dueMs) return
+    this.#dueMs = nowMs + FIRST_NOTE_MS
+    this.atEnd()
+  }
+
+  atEnd(): void {
+    const notes = this.#plan.where.notes(this.#plan.quiet)
+    for (const note of notes) if (!this.#said.includes(note)) this.#world.say(note)
+    this.#said = notes
+  }
+}

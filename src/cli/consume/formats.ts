@@ -1,0 +1,75 @@
+// `chronik consume --key-format` and `--value-format`: prints what Kafka's standard serializers wrote, and points out binary output.
+
+import { plainTextOf } from '../../admin/api/record-json.ts'
+import { Failure } from '../../base/failure.ts'
+import { formatsOfSize } from '../../base/primitive-formats.ts'
+import { isFramed, type RecordPart } from '../../schemas/records/decoder.ts'
+import { type PartFormats, primitivesOf, RECORD_PARTS } from '../../schemas/records/primitives.ts'
+import { plural } from '../amounts.ts'
+import type { DataWorld } from '../data-world.ts'
+import type { PrintedRecord } from '../record-text.ts'
+
+const WARNINGS_MAX = 10
+/** Only the first records are examined for a hint, so that a long output is not slowed down. */
+const HINTED_RECORDS = 10
+
+export class ConsumeFormats {
+  readonly #world: Pick<DataWorld, 'say'>
+  readonly #formats: PartFormats
+  /** The printed parts for which a hint may still be given. */
+  readonly #unhinted: Set<RecordPart>
+  #printed = 0
+  #failed = 0
+
+  constructor(world: Pick<DataWorld, 'say'>, formats: PartFormats, hinted: readonly RecordPart[]) {
+    this.#world = world
+    this.#formats = formats
+    this.#unhinted = new Set(hinted.filter((part) => formats[part] === undefined))
+  }
+
+  /** Replaces the parts that have a format with their text. What does not fit stays as it is. */
+  decode(record: PrintedRecord): PrintedRecord {
+    if ((this.#formats.key ?? this.#formats.value) === undefined) return record
+    const primitives = primitivesOf(record, this.#formats)
+    const bytesOf = (part: RecordPart): Uint8Array | null => {
+      const text = primitives[part]?.text
+      return text === undefined ? record[part] : Buffer.from(text)
+    }
+    return { ...record, key: bytesOf('key'), value: bytesOf('value'), primitives }
+  }
+
+  /** Call it for each record that is printed. */
+  report(record: PrintedRecord): void {
+    if (this.#printed++ < HINTED_RECORDS) this.#hint(record)
+    const { topic, partition, offset, primitives } = record
+    const part = primitives && RECORD_PARTS.find((one) => primitives[one]?.error !== undefined)
+    if (part === undefined || ++this.#failed > WARNINGS_MAX) return
+    this.#world.say(
+      `warning: cannot decode the ${part} at ${topic}-${partition} offset ${offset}: ${primitives![part]!.error}`,
+    )
+    if (this.#failed === WARNINGS_MAX) this.#world.say('further decoding errors are only counted')
+  }
+
+  /** A calling script must not mistake raw bytes for text. */
+  failIfIncomplete(): void {
+    if (this.#failed === 0) return
+    throw new Failure(
+      `${plural(this.#failed, 'record')} did not have the given format; the output has the raw bytes instead`,
+    )
+  }
+
+  #hint(record: PrintedRecord): void {
+    for (const part of this.#unhinted) {
+      const bytes = record[part]
+      if (bytes === null || record.decoded?.[part] !== undefined) continue
+      if (plainTextOf(bytes) !== undefined) continue
+      const options = [
+        ...(isFramed(record, part) ? ['--decode'] : []),
+        ...formatsOfSize(bytes.length).map((format) => `--${part}-format ${format}`),
+      ]
+      if (options.length === 0) continue
+      this.#unhinted.delete(part)
+      this.#world.say(`a ${part} is binary; to read it, try ${options.join(' or ')}`)
+    }
+  }
+}

@@ -1,0 +1,18 @@
+// The options that `produce` and `consume` share for the form of keys and values.
+
+import { Option } from 'commander'
+import { PRIMITIVE_FORMATS, type PrimitiveFormat } from '../base/primitive-formats.ts'
+
+export interface FormatOptions {
+  readonly keyFormat?: PrimitiveFormat
+  readonly valueFormat?: PrimitiveFormat
+}
+
+export function formatOption(part: 'key' | 'value'): Option {
+  const description = `the ${part}s are in the format of one of Kafka's standard serializers`
+  return new Option(`--${part}-format <format>`, description).choices(PRIMITIVE_FORMATS)
+}
+
+/** A shell passes `'\t'` on as two characters. */
+export const separatorOf = (text: string | undefined): string | undefined =>
+  text === '\\t' ? '\t' : text

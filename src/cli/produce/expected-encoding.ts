@@ -1,0 +1,100 @@
+// Warns when `chronik produce` sends plain text to a topic whose consumers expect a schema or binary keys. The evidence is a subject
+// named after the topic, or the topic's newest records. Producing depends on neither: what cannot be read in time gives no warning.
+
+import { plainTextOf } from '../../admin/api/record-json.ts'
+import { Failure } from '../../base/failure.ts'
+import { formatsOfSize } from '../../base/primitive-formats.ts'
+import { unlessSlow } from '../../client/client-env.ts'
+import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { sampleOfNewest } from '../../client/newest-sample.ts'
+import type { ProducerRecord } from '../../client/producer-placement.ts'
+import { type FramedRecord, isFramed, type RecordPart } from '../../schemas/records/decoder.ts'
+import { RECORD_PARTS } from '../../schemas/records/primitives.ts'
+import type { DataWorld } from '../data-world.ts'
+import type { FormatOptions } from '../format-options.ts'
+import { registryOfCluster } from '../schema/cluster-registry.ts'
+import { subjectSegment } from '../schema/registry-client.ts'
+import type { EncodingOptions } from './encoding.ts'
+
+const LOOKUP_MS_MAX = 2000
+const SCHEMA_OPTIONS: Readonly<Record<RecordPart, string>> = {
+  key: '--key-schema',
+  value: '--schema',
+}
+
+/** Returns the function that is shown each record. It warns once for keys and once for values. */
+export async function mismatchWarning(
+  world: DataWorld,
+  cluster: Cluster,
+  given: EncodingOptions & FormatOptions,
+  topic: string,
+): Promise<(record: ProducerRecord) => void> {
+  const chosen = {
+    key: given.keySchema ?? given.keyFormat,
+    value: given.schema ?? given.valueFormat,
+  }
+  const parts = RECORD_PARTS.filter((part) => chosen[part] === undefined)
+  if (parts.length === 0) return () => undefined
+  const inTime = async <T>(lookup: Promise<readonly T[]>): Promise<readonly T[]> =>
+    (await unlessSlow(world.env.timers, lookup.catch(noEvidence), LOOKUP_MS_MAX)) ?? []
+  const [subjects, newest] = await Promise.all([
+    inTime(subjectsOf(world, given, topic)),
+    inTime(sampleOfNewest(cluster, topic, LOOKUP_MS_MAX)),
+  ])
+  const pending = new Map<RecordPart, string>()
+  for (const part of parts) {
+    const advice = adviceFor(topic, part, subjects, newest)
+    if (advice !== undefined) pending.set(part, advice)
+  }
+  return (record) => {
+    for (const [part, advice] of pending) {
+      const bytes = record[part]
+      if (bytes === null || plainTextOf(bytes) === undefined) continue
+      if (isFramed({ ...record, headers: record.headers ?? [] }, part)) continue
+      pending.delete(part)
+      world.say(
+        `warning: sending ${part}s as plain text, which consumers may fail on: ${advice}, or --${part}-format string if text is meant`,
+      )
+    }
+  }
+}
+
+function noEvidence(error: unknown): never[] {
+  if ([Failure, ClientError, KafkaError, RequestError].some((kind) => error instanceof kind))
+    return []
+  throw error
+}
+
+async function subjectsOf(
+  world: DataWorld,
+  given: EncodingOptions,
+  topic: string,
+): Promise<string[]> {
+  const registry = await registryOfCluster(world, { ...given, timeout: `${LOOKUP_MS_MAX / 1000}` })
+  return (await registry?.get(`/subjects?subjectPrefix=${subjectSegment(`${topic}-`)}`)) ?? []
+}
+
+function adviceFor(
+  topic: string,
+  part: RecordPart,
+  subjects: readonly string[],
+  newest: readonly FramedRecord[],
+): string | undefined {
+  const [subject, option] = [`${topic}-${part}`, SCHEMA_OPTIONS[part]]
+  if (subjects.includes(subject)) return `${topic} has a schema; add ${option} ${subject}`
+  for (const record of newest) {
+    const bytes = record[part]
+    if (bytes === null) continue
+    const isBinary = plainTextOf(bytes) === undefined
+    const options = [
+      ...(isFramed(record, part) ? [`${option} SUBJECT`] : []),
+      ...(isBinary ? formatsOfSize(bytes.length) : []).map(
+        (format) => `--${part}-format ${format}`,
+      ),
+    ]
+    if (options.length > 0)
+      return `the newest ${part}s of ${topic} are encoded; add ${options.join(' or ')}`
+  }
+  return undefined
+}

@@ -1,0 +1,27 @@
+// Finds the schema registry of the cluster whose Kafka port a command talks to.
+
+import { isLoopback } from '../../base/hosts.ts'
+import { callHttp } from '../../env/node/http-client.ts'
+import { HTTP_ENVIRONMENT } from '../access-variables.ts'
+import type { AdminAccess } from '../admin-client.ts'
+import { type AccessOptions, commandConfigOf, givenBootstrap } from '../cluster-access.ts'
+import type { DataWorld } from '../data-world.ts'
+import { RegistryClient } from './registry-client.ts'
+
+/** The Kafka ports of the nodes whose HTTP ports are the default of `--http`. */
+const DEFAULT_KAFKA_PORTS = [9092, 9093, 9094]
+
+/** Undefined if its address is not known: the default one belongs to a local development cluster, whose ids mean other schemas. */
+export async function registryOfCluster(
+  world: DataWorld,
+  given: AccessOptions & AdminAccess,
+): Promise<RegistryClient | undefined> {
+  const config = await commandConfigOf(world, given)
+  const isKnown =
+    (given.http ?? world.environment[HTTP_ENVIRONMENT] ?? config?.http) !== undefined ||
+    givenBootstrap(world, given, config).every(
+      ({ host, port }) => isLoopback(host) && DEFAULT_KAFKA_PORTS.includes(port),
+    )
+  if (!isKnown) return undefined
+  return RegistryClient.open({ ...world, workingDirectory: world.absolute('.'), callHttp }, given)
+}

@@ -1,0 +1,23 @@
+// Decodes the keys and values for which the user named a primitive format. They are not looked up in the registry.
+
+import {
+  decodePrimitive,
+  type PrimitiveFormat,
+  type PrimitivePart,
+} from '../../base/primitive-formats.ts'
+import type { FramedRecord, RecordPart } from './decoder.ts'
+
+export const RECORD_PARTS: readonly RecordPart[] = ['key', 'value']
+
+export type PartFormats = { readonly [Part in RecordPart]?: PrimitiveFormat | undefined }
+export type PrimitiveParts = { [Part in RecordPart]?: PrimitivePart }
+
+/** A part that is null or has no binary format is absent. */
+export function primitivesOf(record: FramedRecord, formats: PartFormats): PrimitiveParts {
+  const parts: PrimitiveParts = {}
+  for (const part of RECORD_PARTS) {
+    const [bytes, format = 'string'] = [record[part], formats[part]]
+    if (bytes !== null && format !== 'string') parts[part] = decodePrimitive(bytes, format)
+  }
+  return parts
+}
