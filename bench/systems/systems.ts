@@ -3,7 +3,7 @@
 import { ClusterProcesses } from '../../src/chaos/processes/nodes.ts'
 import { kafkaJvm } from '../../verify/processes/kafka-server.ts'
 import { releasedBuild } from '../../verify/released/checkout.ts'
-import { LATEST_RELEASE } from '../../verify/released/releases.ts'
+import { RELEASE_0_2 } from '../../verify/released/releases.ts'
 import { clusterSettings, KafkaProcesses } from './kafka-processes.ts'
 import { certificateIn, securedPort, securedSettings } from './secured.ts'
 
@@ -67,9 +67,9 @@ export const systems = {
     make: (place) => new ClusterProcesses(place),
   },
   release: {
-    title: `Chronik ${LATEST_RELEASE.version}`,
-    configuration: ['the latest release, in its default configuration'],
-    make: (place) => new ClusterProcesses({ ...place, checkout: releasedBuild(LATEST_RELEASE) }),
+    title: `Chronik ${RELEASE_0_2.version}`,
+    configuration: ['the previous release, in its default configuration'],
+    make: (place) => new ClusterProcesses({ ...place, checkout: releasedBuild(RELEASE_0_2) }),
   },
   'kafka-flush': {
     title: 'Kafka with fsync',

@@ -14,7 +14,7 @@ import { rolling } from './scenarios/rolling.ts'
 import { rollingRestart } from './scenarios/rolling-restart.ts'
 import { securing } from './scenarios/securing.ts'
 import { toldToStop } from './scenarios/told-to-stop.ts'
-import { upgrade, upgradeFromFirst } from './scenarios/upgrade.ts'
+import { upgrade, upgradeFromFirst, upgradeFromSecond } from './scenarios/upgrade.ts'
 
 export const scenarios: readonly Scenario[] = [
   leaderKill,
@@ -32,6 +32,7 @@ export const scenarios: readonly Scenario[] = [
   fullDisks,
   idempotence,
   upgrade,
+  upgradeFromSecond,
   upgradeFromFirst,
   securing,
 ]

@@ -1,4 +1,4 @@
-// Real processes and the command line: directories of the last release grow and shrink after their upgrade, and so does a
+// Real processes and the command line: directories of version 0.2.0 grow and shrink after their upgrade, and so does a
 // secured cluster.
 
 import assert from 'node:assert/strict'
@@ -11,7 +11,7 @@ import { test, type TestContext } from 'node:test'
 import type { ClusterStatus } from '../../src/admin/cluster-status.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 import { releasedBuild, whyMissing } from '../released/checkout.ts'
-import { LATEST_RELEASE } from '../released/releases.ts'
+import { RELEASE_0_2 } from '../released/releases.ts'
 
 const TODAY = path.join(import.meta.dirname, '../../bin/chronik')
 const options = { skip: whyMissing(), timeout: 300_000 }
@@ -90,11 +90,11 @@ async function machines(t: TestContext) {
 const READY = /is ready/
 
 test(
-  'a standalone node of the last release grows to five nodes, and shrinks to three others',
+  'a standalone node of version 0.2.0 grows to five nodes, and shrinks to three others',
   options,
   async (t) => {
     const { kafka, raft, start, listening, run, join } = await machines(t)
-    const old = await start(1, [], `${releasedBuild(LATEST_RELEASE)}/bin/chronik`).says(READY)
+    const old = await start(1, [], `${releasedBuild(RELEASE_0_2)}/bin/chronik`).says(READY)
     run(1, 'topic create t --partitions 1')
     run(1, 'produce t', 'a\n')
     await old.stop()
@@ -122,26 +122,22 @@ test(
   },
 )
 
-test(
-  'a cluster that the last release formed refuses joins until its upgrade',
-  options,
-  async (t) => {
-    const { raft, start, listening, run, join } = await machines(t)
-    const peers = [1, 2, 3].map((id) => `${id}@${raft(id)}`).join()
-    const founder = (id: number, program?: string) =>
-      start(id, ['--node-id', String(id), '--peers', peers, ...listening(id)], program).says(READY)
-    const program = `${releasedBuild(LATEST_RELEASE)}/bin/chronik`
-    const old = await Promise.all([1, 2, 3].map((id) => founder(id, program)))
-    await join(4, raft(1)).says(/runs a version of Chronik that nodes cannot join/)
-    for (const [i, node] of old.entries()) {
-      await node.stop()
-      await founder(i + 1)
-    }
-    await join(4, raft(1)).says(/at feature level 6.*chronik cluster upgrade/)
-    run(1, 'cluster upgrade')
-    await join(4, raft(1)).says(/node 4, is ready/)
-  },
-)
+test('a cluster that version 0.2.0 formed refuses joins until its upgrade', options, async (t) => {
+  const { raft, start, listening, run, join } = await machines(t)
+  const peers = [1, 2, 3].map((id) => `${id}@${raft(id)}`).join()
+  const founder = (id: number, program?: string) =>
+    start(id, ['--node-id', String(id), '--peers', peers, ...listening(id)], program).says(READY)
+  const program = `${releasedBuild(RELEASE_0_2)}/bin/chronik`
+  const old = await Promise.all([1, 2, 3].map((id) => founder(id, program)))
+  await join(4, raft(1)).says(/runs a version of Chronik that nodes cannot join/)
+  for (const [i, node] of old.entries()) {
+    await node.stop()
+    await founder(i + 1)
+  }
+  await join(4, raft(1)).says(/at feature level 6.*chronik cluster upgrade/)
+  run(1, 'cluster upgrade')
+  await join(4, raft(1)).says(/node 4, is ready/)
+})
 
 test(
   'a node with TLS, SASL and ACLs grows to three, and is replaced',

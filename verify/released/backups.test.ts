@@ -16,7 +16,7 @@ import {
 } from '../../src/backup/testing/written-backup.ts'
 import { ATTRIBUTES_AT, putInt16, TRANSACTIONAL_BIT } from '../../src/records/batch-header.ts'
 import { releasedSources, whyMissing } from './checkout.ts'
-import { LATEST_RELEASE } from './releases.ts'
+import { RELEASE_0_2 } from './releases.ts'
 
 const PARTITIONS = [{ partition: 0, offset: 1, leaderEpoch: 3, metadata: null }]
 const GROUP = { group: 'g', topics: [{ name: 't', partitions: PARTITIONS }] }
@@ -25,7 +25,7 @@ test(
   'version 0.2.0 refuses a backup from its first transactional batch on',
   { skip: whyMissing() ?? false },
   async () => {
-    const file = path.join(releasedSources(LATEST_RELEASE), 'backup', 'open-backup.ts')
+    const file = path.join(releasedSources(RELEASE_0_2), 'backup', 'open-backup.ts')
     const released = (await import(pathToFileURL(file).href)) as { OpenBackup: typeof OpenBackup }
     const store = new MemoryStore()
     const open = async () => (await released.OpenBackup.open(store, { backup: 'test' }))!

@@ -5,7 +5,7 @@ import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { releasedSources } from './checkout.ts'
 import * as today from './formats/all.ts'
-import { FIRST_RELEASE, type Release } from './releases.ts'
+import { FIRST_RELEASE, type Release, RELEASE_0_2 } from './releases.ts'
 
 export type Tables = typeof today
 
@@ -16,7 +16,7 @@ export interface BothBuilds {
 
 type Replacements = readonly (readonly [today: RegExp, released: string])[]
 
-/** Modules and classes that had other names in all releases so far. */
+/** Modules and classes that had other names up to version 0.2.0. */
 const RENAMED: Replacements = [
   [/\{ Rpc \}(.*)\/rpc\.ts/g, '{ Calls as Rpc }$1/calls.ts'],
   [/\{ DiskHealth \}(.*)\/disk-health\.ts/g, '{ Fitness as DiskHealth }$1/fitness.ts'],
@@ -38,13 +38,18 @@ export async function bothBuilds(release: Release): Promise<BothBuilds> {
   try {
     const tables = path.join(copy, 'released', 'formats')
     cpSync(path.join(import.meta.dirname, 'formats'), tables, { recursive: true })
-    const replacements = release === FIRST_RELEASE ? [...RENAMED, ...MOVED] : RENAMED
+    const replacements = replacementsFor(release)
     for (const name of readdirSync(tables)) findReleased(path.join(tables, name), replacements)
     const loaded: unknown = await import(pathToFileURL(path.join(tables, 'all.ts')).href)
     return { today, released: loaded as Tables }
   } finally {
     rmSync(copy, { recursive: true })
   }
+}
+
+function replacementsFor(release: Release): Replacements {
+  if (release === FIRST_RELEASE) return [...RENAMED, ...MOVED]
+  return release === RELEASE_0_2 ? RENAMED : []
 }
 
 function findReleased(table: string, replacements: Replacements): void {

@@ -16,14 +16,21 @@ export const FIRST_RELEASE = {
   level: Level.FIRST,
 } as const satisfies Release
 
-export const LATEST_RELEASE = {
+export const RELEASE_0_2 = {
   version: '0.2.0',
   commit: 'b1054b03a9591717d5dc61a7010be795122ffb32',
   level: Level.TIERS,
 } as const satisfies Release
 
+/** The build itself reports its version as 0.2.0. */
+export const LATEST_RELEASE = {
+  version: '0.3.0-rc.1',
+  commit: '59adcd4d8a2b890d5ddde2e37fa14f2cc8e43d09',
+  level: Level.LINK,
+} as const satisfies Release
+
 /** Oldest first. */
-export const RELEASES = [FIRST_RELEASE, LATEST_RELEASE] as const
+export const RELEASES = [FIRST_RELEASE, RELEASE_0_2, LATEST_RELEASE] as const
 
 export type ReleasedVersion = (typeof RELEASES)[number]['version']
 

@@ -11,7 +11,7 @@ import { promisify } from 'node:util'
 import type { ClusterStatus } from '../../src/admin/cluster-status.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 import { releasedBuild, whyMissing } from '../released/checkout.ts'
-import { LATEST_RELEASE } from '../released/releases.ts'
+import { RELEASE_0_2 } from '../released/releases.ts'
 import { CHRONIK, MachineProcess, until } from './machine-process.ts'
 
 const options = { timeout: 900_000 }
@@ -113,7 +113,7 @@ test(
   { ...options, skip: whyMissing() },
   async (t) => {
     const { root, start, run, status, fill, checkRecords } = await machines(t)
-    const old = await start(1, '', `${releasedBuild(LATEST_RELEASE)}/bin/chronik`).ready()
+    const old = await start(1, '', `${releasedBuild(RELEASE_0_2)}/bin/chronik`).ready()
     await fill()
     await old.stop()
     const machine = await start(1, '--shards 2').says(/only shard 0 runs[^]*is ready/)

@@ -7,7 +7,12 @@ import path from 'node:path'
 import { KNOWN_LEVELS } from '../../../src/base/format-level.ts'
 import { waitFor } from '../../../src/chaos/processes/process.ts'
 import { releasedBuild, whyMissing } from '../../released/checkout.ts'
-import { FIRST_RELEASE, LATEST_RELEASE, type Release } from '../../released/releases.ts'
+import {
+  FIRST_RELEASE,
+  LATEST_RELEASE,
+  type Release,
+  RELEASE_0_2,
+} from '../../released/releases.ts'
 import type { Bench } from '../bench.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
 import type { Delivery, Driver } from '../../../src/chaos/clients/driver.ts'
@@ -39,8 +44,8 @@ const upgradeFrom = (name: string, release: Release): Scenario => ({
     await driver.send(30, driver.rate)
     const group = await bench.group(MEMBERS)
     const load = driver.start(driver.rate)
-    const upgraded = new UpgradedClients(bench)
-    await upgraded.createTopic()
+    const upgraded = new UpgradedClients(bench, release)
+    await upgraded.beforeUpgrading()
     const clients = { driver, group }
     const alone = new Rounds('released build alone', bench, clients)
     const changing = new Rounds('between the builds', bench, clients)
@@ -67,6 +72,7 @@ const upgradeFrom = (name: string, release: Release): Scenario => ({
 })
 
 export const upgrade = upgradeFrom('upgrade', LATEST_RELEASE)
+export const upgradeFromSecond = upgradeFrom('upgrade-from-0.2', RELEASE_0_2)
 export const upgradeFromFirst = upgradeFrom('upgrade-from-0.1', FIRST_RELEASE)
 
 const ROUNDS_EACH = [1, 2, 3]

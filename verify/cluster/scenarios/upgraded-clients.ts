@@ -4,6 +4,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import kafkajs from 'kafkajs'
+import { Level } from '../../../src/base/format-level.ts'
 import { waitFor } from '../../../src/chaos/processes/process.ts'
 import { alterConfig } from '../../../src/client/admin-configs.ts'
 import { createTopic } from '../../../src/client/admin-topics.ts'
@@ -11,6 +12,7 @@ import { Cluster } from '../../../src/client/cluster.ts'
 import { GroupConsumer } from '../../../src/client/group-consumer.ts'
 import { TransactionError } from '../../../src/client/transactions/transaction-error.ts'
 import { initialized, transact, workOn } from '../../../src/server/testing/transaction-script.ts'
+import type { Release } from '../../released/releases.ts'
 import type { Bench } from '../bench.ts'
 
 const TOPIC = 'transfers'
@@ -18,12 +20,14 @@ const TIMEOUT_MS = 60_000
 
 export class UpgradedClients {
   readonly #bench: Bench
+  readonly #hadTransactions: boolean
   readonly #own: Cluster
   readonly #kafkajs: kafkajs.Producer
   readonly #committed: string[] = []
 
   /** Call it while the nodes run the released build. */
-  constructor(bench: Bench) {
+  constructor(bench: Bench, release: Release) {
+    this.#hadTransactions = release.level >= Level.TRANSACTIONS
     this.#bench = bench
     this.#own = new Cluster(bench.env, { bootstrap: [...bench.cluster.kafka.values()] })
     const kafka = new kafkajs.Kafka({
@@ -36,8 +40,15 @@ export class UpgradedClients {
     })
   }
 
-  async createTopic(): Promise<void> {
+  /** A release that has transactions commits one and aborts one, which both builds then take over from each other. */
+  async beforeUpgrading(): Promise<void> {
     await createTopic(this.#own, { name: TOPIC, partitions: 1, replicationFactor: 3 })
+    if (!this.#hadTransactions) return
+    const producer = await initialized(this.#own, 'version-2')
+    await transact(producer, { topic: TOPIC, values: ['aborted'], end: 'abort' })
+    await transact(producer, { topic: TOPIC, values: ['released'], end: 'commit' })
+    producer.close()
+    this.#committed.push('released')
   }
 
   /** All nodes run today's build, and may still go back. */
@@ -45,6 +56,7 @@ export class UpgradedClients {
     const { nodes } = await this.#own.refresh([TOPIC])
     for (const node of nodes) await this.#own.connectionTo(node)
     await this.#kafkajs.connect()
+    if (this.#hadTransactions) return
     try {
       await initialized(this.#own, 'too-early', { timeoutMs: 5000 })
       this.#bench.problem('a transactional producer started before the upgrade was finalized')

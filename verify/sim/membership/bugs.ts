@@ -16,7 +16,7 @@ import { MultiRaft } from '../../../src/replication/multiraft.ts'
 import { RemoteStarts } from '../../../src/replication/remote-starts.ts'
 import { Admission } from '../../../src/server/members/admission.ts'
 import { LocalStore } from '../../../src/storage/local-store.ts'
-import { LATEST_RELEASE } from '../../released/releases.ts'
+import { RELEASE_0_2 } from '../../released/releases.ts'
 import type { Bug } from '../bugs.ts'
 import type { ProblemName } from '../problems.ts'
 import { replace, replaceGetter } from '../replace.ts'
@@ -236,7 +236,7 @@ const OF_NODES: readonly MembershipBug[] = [
     builds: '0.2.0',
     plant: () => {
       const { MEMBERSHIP } = Level
-      Object.assign(Level, { MEMBERSHIP: LATEST_RELEASE.level })
+      Object.assign(Level, { MEMBERSHIP: RELEASE_0_2.level })
       return () => void Object.assign(Level, { MEMBERSHIP })
     },
   },

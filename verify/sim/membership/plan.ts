@@ -1,9 +1,14 @@
 // What a seed of the membership simulation does: its scenario, its machines and its faults.
 
 import type { Prng } from '../../../src/env/sim/prng.ts'
-import { LATEST_RELEASE } from '../../released/releases.ts'
 import type { SeedOptions } from '../summary.ts'
-import { planWorkload, type WorkloadNeeds, type WorkloadPlan } from '../workload/plan.ts'
+import {
+  planRelease,
+  planWorkload,
+  servesWorkloads,
+  type WorkloadNeeds,
+  type WorkloadPlan,
+} from '../workload/plan.ts'
 
 /** The nodes that found the cluster, and the machines that may join it. */
 const MACHINES = {
@@ -101,21 +106,31 @@ export function planMembership(
 
 function withConfigs(plan: WorkloadPlan, configs: Readonly<Record<string, string>>): WorkloadPlan {
   const { released = {}, today = {} } = plan.configs ?? {}
-  return { ...plan, configs: { released, today: { ...today, ...configs } } }
+  const all = { ...today, ...configs }
+  return {
+    ...plan,
+    configs: { released: servesWorkloads(plan.release) ? all : released, today: all },
+  }
 }
 
-/** Some clusters are formed by the released build, and change their members after a rolling upgrade. */
+/**
+ * Some clusters are formed by version 0.2.0, and change their members after a rolling upgrade. Others change them while some founders run
+ * a later release.
+ */
 function planUpgrade(
   chance: Prng,
   nodes: number,
-  { builds, bug }: SeedOptions,
+  options: SeedOptions,
 ): Pick<WorkloadPlan, 'builds' | 'release' | 'upgradeDelayMs'> {
+  const { builds, bug } = options
   const wanted = bug === undefined ? builds : (bug.builds ?? 'one')
   const isUpgraded = wanted === undefined ? chance.chance(0.12) : wanted !== 'one'
   if (!isUpgraded) return { builds: undefined, release: undefined, upgradeDelayMs: undefined }
+  const release = planRelease(chance, options)
+  const released = servesWorkloads(release) ? chance.between(1, Math.max(1, nodes - 1)) : nodes
   return {
-    builds: Array.from({ length: nodes }, () => 'released'),
-    release: LATEST_RELEASE,
+    builds: Array.from({ length: nodes }, (_, i) => (i < released ? 'released' : 'today')),
+    release,
     upgradeDelayMs: chance.pick([0, 300]),
   }
 }

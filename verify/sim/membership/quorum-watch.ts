@@ -4,6 +4,7 @@ import type { LogId } from '../../../src/base/brand.ts'
 import { comparePositions, type Position } from '../../../src/base/position.ts'
 import type { VoterSet } from '../../../src/base/voter-set.ts'
 import type { ObservedGroup } from '../../../src/replication/observer.ts'
+import { RELEASE_0_2 } from '../../released/releases.ts'
 import { at, type Message, NOTHING, type ReplicaWatch } from '../invariants.ts'
 import type { ProblemName } from '../problems.ts'
 import type { WorkloadWorld } from '../workload/world.ts'
@@ -109,9 +110,9 @@ export class QuorumWatch implements ReplicaWatch {
     }
   }
 
-  /** The released build stores no floors, and its votes and acknowledgements are not recorded. It is gone before any voters change. */
+  /** Version 0.2.0 stores no floors, and its votes and acknowledgements are not recorded. It is gone before any voters change. */
   #isRecorded({ hasChanged }: VoterHistory): boolean {
-    return hasChanged || this.#world.plan.builds === undefined
+    return hasChanged || this.#world.plan.release !== RELEASE_0_2
   }
 
   #factsOf(group: ObservedGroup): GroupFacts {

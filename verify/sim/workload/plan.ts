@@ -1,7 +1,8 @@
 // The cluster and the faults of a seed that runs one workload: short, and with most faults aimed at the moments that matter to it.
 
 import type { Prng } from '../../../src/env/sim/prng.ts'
-import { LATEST_RELEASE } from '../../released/releases.ts'
+import { Level } from '../../../src/base/format-level.ts'
+import { findRelease, LATEST_RELEASE, type Release, RELEASE_0_2 } from '../../released/releases.ts'
 import { planTiering } from '../bucket.ts'
 import type { Build } from '../builds.ts'
 import { TIER_PACE } from '../operators/plan.ts'
@@ -30,7 +31,7 @@ export interface WorkloadPlan extends Plan {
 
 export interface WorkloadNeeds {
   readonly moments: readonly string[]
-  /** Broker configs that the released build does not have. */
+  /** Broker configs that version 0.2.0 does not have. */
   readonly configs: Readonly<Record<string, string>>
 }
 
@@ -59,6 +60,7 @@ export function planWorkload(
   const isTiered = options.bug?.needs?.tiers ?? chance.chance(0.25)
   const base = makePlan(chance.split('base'), 'short', { nodes, builds: 'one' })
   const builds = planBuilds(chance.split('builds'), nodes, options)
+  const release = builds && planRelease(chance, options)
   const common = {
     'offsets.topic.num.partitions': '1',
     // The offsets topic has large segments, and is compacted only when they roll by time.
@@ -68,15 +70,14 @@ export function planWorkload(
     'log.retention.check.interval.ms': '500',
     'auto.create.topics.enable': 'false',
   }
+  const today = { ...common, ...needs.configs }
   const tiering = planTiering(chance.split('tiering'))
   return {
     ...base,
     ...planFaults(chance.split('faults'), nodes, needs.moments, options.bug?.needs?.faults),
-    ...{
-      builds,
-      release: builds && LATEST_RELEASE,
-      upgradeDelayMs: builds && chance.pick([0, 300]),
-    },
+    builds,
+    release,
+    upgradeDelayMs: builds && chance.pick([0, 300]),
     ...{ durationMs: TIMELINE_MS, segmentBytes: 4096, stopWaitMs: 0, victim: undefined },
     ...{ encryption: 'accepted', moves: false, lastLoss: false, lastCut: chance.chance(0.3) },
     syncSlowness: base.syncSlowness.map((slowness) => Math.min(slowness, 20)),
@@ -87,9 +88,24 @@ export function planWorkload(
       idleWritebackMs: chance.pick([100, 300]),
     },
     tiering: isTiered ? { ...tiering, bounds: { ...tiering.bounds, pace: TIER_PACE } } : undefined,
-    configs: { released: common, today: { ...common, ...needs.configs } },
+    configs: { released: servesWorkloads(release) ? today : common, today },
     delayedShare: chance.pick([0, 0.02, 0.06]),
   }
+}
+
+/** Whether the release has every feature that these workloads use, so that its nodes can stay in the cluster during the faults. */
+export function servesWorkloads(release: Release | undefined): boolean {
+  return release !== undefined && release.level >= Level.MEMBERSHIP
+}
+
+/** Throws for version 0.1.0, which lacks configs that every workload sets. */
+export function planRelease(chance: Prng, { builds, bug }: SeedOptions): Release {
+  const releases: readonly Release[] = [RELEASE_0_2, LATEST_RELEASE]
+  const wanted = findRelease((bug === undefined ? builds : bug.builds) ?? '')
+  if (wanted === undefined) return chance.split('release').pick(releases)
+  if (releases.includes(wanted)) return wanted
+  const versions = releases.map(({ version }) => version).join(' or ')
+  throw new Error(`this mode runs beside ${versions}, not ${wanted.version}`)
 }
 
 function planBuilds(

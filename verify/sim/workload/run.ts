@@ -11,7 +11,7 @@ import { replace } from '../replace.ts'
 import type { SeedOptions, SeedResult } from '../summary.ts'
 import { requireLatestLevel, upgradeAll } from '../upgrades.ts'
 import { type Client, unlessTransient } from './client.ts'
-import { planWorkload, type WorkloadNeeds, type WorkloadPlan } from './plan.ts'
+import { planWorkload, servesWorkloads, type WorkloadNeeds, type WorkloadPlan } from './plan.ts'
 import { WorkloadWorld } from './world.ts'
 
 export interface Workload {
@@ -85,10 +85,12 @@ async function play(world: WorkloadWorld, workload: Workload): Promise<void> {
 
   world.phase = 'working'
   workload.start()
-  if (plan.builds !== undefined) {
-    await upgradeAll({ simulation, nodes, leaders })
+  const upgrade = async (): Promise<void> => {
+    await upgradeAll({ simulation, nodes: world.rig.nodes, leaders })
     world.count('upgraded clusters')
   }
+  const staysMixed = servesWorkloads(plan.release)
+  if (plan.builds !== undefined && !staysMixed) await upgrade()
   faults.schedule(plan.faults, plan.victim)
   world.arm(plan.aimed)
   workload.disturb?.()
@@ -97,6 +99,7 @@ async function play(world: WorkloadWorld, workload: Workload): Promise<void> {
   world.phase = 'healed'
   world.note('the faults end')
   faults.heal()
+  if (staysMixed) await upgrade()
   if (plan.builds !== undefined) await requireLatestLevel({ world, nodes: world.rig.nodes })
   await workload.finish()
   wayBack.check((problem) => world.report(problem))
