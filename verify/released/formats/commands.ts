@@ -23,7 +23,7 @@ const created = {
   configs: new Map([['segment.bytes', '4096']]),
 }
 
-type LaterCommand =
+export type LaterCommand =
   | 'updateFeatures'
   | 'changeMember'
   | 'alterUsers'
@@ -40,7 +40,7 @@ type LaterCommand =
   | 'alterLinks'
 
 /** By name, so that none is forgotten: what it is called with, and what it answers. Those of later levels are not sent to this build. */
-const commands: {
+export const commands: {
   readonly [Name in Exclude<CommandName, LaterCommand>]: readonly [
     Parameters<ControllerCommands[Name]>,
     Awaited<ReturnType<ControllerCommands[Name]>>,

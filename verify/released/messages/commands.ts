@@ -1,0 +1,186 @@
+// Every controller command with its result. The field names are the format, and the compiler ties them to today's commands.
+
+import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../../src/base/brand.ts'
+import {
+  type CommandName,
+  decodeAnswer,
+  decodeCall,
+  encodeAnswer,
+  encodeCall,
+} from '../../../src/controller/call-codec.ts'
+import { type ControllerCommands, DONE, failed } from '../../../src/controller/commands.ts'
+import type { MemberChange } from '../../../src/controller/members/member-commands.ts'
+import { commands as firstCommands, type LaterCommand } from '../formats/commands.ts'
+import { roundTrip, type Sample } from './sample.ts'
+
+type Exchange<Name extends CommandName> = readonly [
+  Parameters<ControllerCommands[Name]>,
+  Awaited<ReturnType<ControllerCommands[Name]>>,
+]
+
+const LARGE = 2 ** 40 + 77
+const [nodeId, log, epoch] = [asNodeId(4), asLogId('t-0'), asLeaderEpoch(3)]
+const offset = asOffset(LARGE)
+const results = [DONE, failed('INVALID_REQUEST', 'refused')]
+const validateOnly = { validateOnly: true }
+const rule = {
+  resourceType: 2,
+  resourceName: 't',
+  patternType: 3,
+  principal: 'User:alice',
+  host: '*',
+  operation: 4,
+  permission: 3,
+}
+const alice = { type: 'User', name: 'alice' }
+const parties = { owner: alice, requester: { ...alice, name: 'bob' }, renewers: [alice] }
+const token = { id: 'k', ...parties, madeMs: 1, expiresMs: 2, endsMs: LARGE }
+const credential = { iterations: 4096, salt: 'AQ==', storedKey: 'Ag==', serverKey: 'Aw==' }
+const tiered = { manifest: 'm2', start: asOffset(1), end: { epoch, offset }, segments: 2, bytes: 9 }
+const linkedPartition = {
+  index: 7,
+  end: 9,
+  copiedEnd: 8,
+  sourceEnd: 10,
+  missed: 11,
+  mayLackTombstones: true,
+  stopped: 'é',
+  epochs: [{ epoch: 12, startOffset: 13 }],
+  anchor: { offset: 14, crc: 15, recordCount: 16 },
+}
+
+const memberChanges: { readonly [Kind in MemberChange['kind']]: MemberChange & { kind: Kind } } = {
+  join: {
+    kind: 'join',
+    nodeId: null,
+    directoryId: 'd',
+    raft: 'a:1',
+    machine: null,
+    levels: { min: 1, max: 12 },
+    listenerNames: ['SSL'],
+    usedIds: [asNodeId(1)],
+  },
+  leave: { kind: 'leave', nodeId, validateOnly: true },
+  stay: { kind: 'stay', nodeId },
+  remove: { kind: 'remove', nodeId },
+  setMachine: { kind: 'setMachine', nodeId, machine: 'm' },
+}
+
+const laterCommands: { readonly [Name in LaterCommand]: readonly Exchange<Name>[] } = {
+  updateFeatures: [
+    [[[{ feature: 'chronik.version', maxVersionLevel: 14, upgradeType: 1 }], validateOnly], DONE],
+  ],
+  changeMember: Object.values(memberChanges).map((change) => [[change], { ...DONE, nodeId }]),
+  alterUsers: [
+    [
+      [
+        [
+          { user: 'alice', mechanism: 1, credential },
+          { user: 'alice', mechanism: 2, credential: null },
+        ],
+        { firstOnly: true },
+      ],
+      [{ ...DONE, user: 'alice' }],
+    ],
+  ],
+  createAccessRules: [[[[rule]], results]],
+  deleteAccessRules: [[[[{ ...rule, host: null }]], [{ ...DONE, rules: [rule] }]]],
+  createToken: [[[{ ...parties, lifetimeMs: LARGE }], { ...DONE, token }]],
+  changeToken: (['renew', 'expire'] as const).map((change) => [
+    [{ id: 'k', by: alice, change, afterMs: -1 }],
+    { ...DONE, token },
+  ]),
+  dropExpiredTokens: [[[], DONE]],
+  alterClientQuotas: [
+    [
+      [
+        [
+          {
+            entity: { user: 'alice', 'client-id': null },
+            changes: [{ name: 'request_percentage', value: 12.5, remove: false }],
+          },
+        ],
+        validateOnly,
+      ],
+      results,
+    ],
+  ],
+  alterReassignments: [
+    [
+      [
+        [
+          { topic: 't', partition: 0, replicas: [4, 1] },
+          { topic: 't', partition: 1, replicas: null },
+        ],
+        { allowReplicationFactorChange: false, validateOnly: true },
+      ],
+      results,
+    ],
+  ],
+  reportConfigurations: [
+    [
+      [
+        [
+          {
+            epoch,
+            startOffset: offset,
+            voters: [{ nodeId, directoryId: 'd' }],
+            logId: log,
+            stepId: 12,
+          },
+        ],
+      ],
+      results,
+    ],
+  ],
+  changeTiers: [
+    [
+      [
+        [
+          { log, epoch, before: 'm1', to: { ...tiered, endedAt: offset }, former: 'm0' },
+          { log, epoch, before: null, to: null },
+        ],
+      ],
+      results,
+    ],
+  ],
+  changeBucketLease: [[[{ replaces: 'a', generation: 2, id: 'b' }], DONE]],
+  alterLinks: [
+    [
+      [
+        [
+          {
+            action: 6,
+            name: 'a',
+            topicId: 't',
+            generation: 1,
+            sequence: 2,
+            sourceClusterId: 'c',
+            sourceTopicId: 's',
+            partitionCount: 3,
+            replicationFactor: 4,
+            configs: [{ name: 'n', value: 'v' }],
+            leaseMs: 5,
+            lagMs: 6,
+            partitions: [linkedPartition],
+          },
+        ],
+      ],
+      results,
+    ],
+  ],
+}
+
+function sampleOf(name: string, exchanges: readonly Exchange<CommandName>[]): [string, Sample] {
+  const sample: Sample = () =>
+    exchanges.flatMap(([args, result]) => [
+      roundTrip({ name: name as CommandName, args }, encodeCall, decodeCall),
+      roundTrip({ result, offset: LARGE }, encodeAnswer, decodeAnswer),
+    ])
+  return [`command ${name}`, sample]
+}
+
+export const commandSamples: readonly (readonly [name: string, Sample])[] = [
+  ...Object.entries(firstCommands).map(([name, exchange]) => sampleOf(name, [exchange])),
+  ...Object.entries(laterCommands).map(([name, exchanges]) => sampleOf(name, exchanges)),
+]

@@ -1,0 +1,127 @@
+// Every message of the handshake on the Raft port, and every message of a membership connection.
+
+import assert from 'node:assert/strict'
+import { asNodeId } from '../../../src/base/brand.ts'
+import { crc32c } from '../../../src/base/crc32c.ts'
+import {
+  decodeMemberRequest,
+  decodeMemberResponse,
+  encodeMemberMessage,
+  type MemberRequest,
+  type MemberResponse,
+} from '../../../src/cluster/membership/member-messages.ts'
+import {
+  decodeMessage,
+  encodeMessage,
+  type HandshakeMessage,
+} from '../../../src/cluster/transport/handshake-messages.ts'
+import { roundTrip, type Sample } from './sample.ts'
+
+type ByKind<Message extends { readonly kind: string }> = {
+  readonly [Kind in Message['kind']]: Message & { readonly kind: Kind }
+}
+
+const nodeId = asNodeId(4)
+const from = { nodeId, directoryId: 'd', bootId: 'b' }
+const nonce = new Uint8Array(32).fill(7)
+const BODY_AT = 10
+const CRC_BYTES = 4
+const LENGTH_BYTES = 4
+
+const handshake: ByKind<HandshakeMessage> = {
+  hello: { kind: 'hello', lane: 'control', hasSecret: true, from, to: asNodeId(1), nonce },
+  welcome: { kind: 'welcome', hasSecret: true, from, nonce, proof: nonce },
+  proof: { kind: 'proof', proof: nonce },
+  accepted: { kind: 'accepted' },
+  refused: { kind: 'refused', cause: 'other', reason: 'why' },
+}
+
+function decoded(bytes: Uint8Array): HandshakeMessage | undefined {
+  const result = decodeMessage(bytes)
+  return result.kind === 'message' ? result.message : undefined
+}
+
+/** The name of a message's fixture: each purpose of a hello and each cause of a refusal has its own. */
+function nameOf(message: HandshakeMessage): string {
+  if (message.kind === 'hello') return `hello ${message.lane}`
+  return message.kind === 'refused' ? `refused ${message.cause}` : `handshake ${message.kind}`
+}
+
+/** Tries every value of the body's first byte, which is the purpose or the cause, and so finds all that the decoder knows. */
+function variantsOf(message: HandshakeMessage): HandshakeMessage[] {
+  if (message.kind !== 'hello' && message.kind !== 'refused') return [message]
+  const variants = new Map<string, HandshakeMessage>()
+  for (let number = 0; number < 256; number++) {
+    const bytes = encodeMessage(message)
+    const crcAt = bytes.length - CRC_BYTES
+    bytes[BODY_AT] = number
+    new DataView(bytes.buffer, bytes.byteOffset).setUint32(crcAt, crc32c(bytes.subarray(0, crcAt)))
+    const variant = decoded(bytes)
+    if (variant !== undefined) variants.set(nameOf(variant), variant)
+  }
+  assert.ok(variants.size > 1)
+  return [...variants.values()]
+}
+
+const address = { host: 'n4', port: 9192 }
+const list = {
+  clusterId: 'c',
+  members: [{ nodeId, ...address, directoryId: 'd', addressEpoch: 2 }],
+  removed: [asNodeId(3)],
+}
+
+const memberRequests: ByKind<MemberRequest> = {
+  list: { kind: 'list', list },
+  join: {
+    kind: 'join',
+    list,
+    nodeId,
+    address,
+    isEmpty: true,
+    machine: 'm',
+    levels: { min: 1, max: 14 },
+    listenerNames: ['LAN'],
+    lostDirectories: ['d5'],
+  },
+}
+
+const memberResponses: ByKind<MemberResponse> = {
+  list: { kind: 'list', list: null },
+  admitted: { kind: 'admitted', nodeId, list, replaced: ['d2+1.x'] },
+  refused: { kind: 'refused', reason: 'no' },
+  retry: { kind: 'retry', reason: 'later' },
+}
+
+function memberSamples(
+  role: string,
+  messages: Readonly<Record<string, MemberRequest | MemberResponse>>,
+  decode: (body: Uint8Array) => unknown,
+): (readonly [string, Sample])[] {
+  const read = (bytes: Uint8Array): unknown => decode(bytes.subarray(LENGTH_BYTES))
+  return Object.entries(messages).map(([kind, message]) => [
+    `member ${role} ${kind}`,
+    () => [roundTrip(message, encodeMemberMessage, read)],
+  ])
+}
+
+/** A node that joins has no id yet, and does not know that of the node which it dials. */
+const joinHello: HandshakeMessage = {
+  ...handshake.hello,
+  lane: 'member',
+  from: { ...from, nodeId: asNodeId(0) },
+  to: asNodeId(0),
+}
+
+const handshakeSample = (name: string, message: HandshakeMessage): readonly [string, Sample] => [
+  name,
+  () => [roundTrip(message, encodeMessage, decoded)],
+]
+
+export const handshakeSamples: readonly (readonly [name: string, Sample])[] = [
+  ...Object.values(handshake)
+    .flatMap(variantsOf)
+    .map((message) => handshakeSample(nameOf(message), message)),
+  handshakeSample('hello of a joining node', joinHello),
+  ...memberSamples('request', memberRequests, decodeMemberRequest),
+  ...memberSamples('response', memberResponses, decodeMemberResponse),
+]

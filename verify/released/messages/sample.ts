@@ -1,0 +1,16 @@
+// A sample is a set of messages that nodes send each other. Its bytes are compared with `fixtures.json`.
+
+import assert from 'node:assert/strict'
+
+/** Returns the bytes of its messages, after it has checked that today's build reads them as they were meant. */
+export type Sample = () => readonly Uint8Array[] | Promise<readonly Uint8Array[]>
+
+export function roundTrip<Value>(
+  value: Value,
+  encode: (value: Value) => Uint8Array,
+  decode: (bytes: Uint8Array) => unknown,
+): Uint8Array {
+  const bytes = encode(value)
+  assert.deepEqual(decode(bytes), value)
+  return bytes
+}
