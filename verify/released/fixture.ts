@@ -10,12 +10,17 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import type { ListedQuotas } from '../../src/client/admin-quotas.ts'
 import type { ListedUser } from '../../src/client/admin-users.ts'
-import type { CommittedOffset } from '../../src/client/group-offsets.ts'
+import type { CommittedOffset, OffsetCommitter } from '../../src/client/group-offsets.ts'
+import type { ProducerIdentity } from '../../src/client/produce-batch.ts'
 import type { LogRecord } from '../../src/records/read.ts'
 import type { AccessRule } from '../../src/security/access-rule.ts'
 import { pack, unpack } from './packing.ts'
 
 export const fixturesDirectory = path.join(import.meta.dirname, 'fixtures')
+
+/** Of the topics and groups that `features.ts` writes and checks. */
+export const FEATURE_PREFIX = 'feature.'
+export const HTTP_TOKEN = 'the-token-of-the-http-api-of-a-fixture'
 
 /** A record as a line holds it; bytes as `textOf` tells them. */
 export interface NotedRecord {
@@ -67,11 +72,25 @@ export interface NotedStores {
   readonly backedUp: readonly CommittedOffset[]
 }
 
+/** What a fixture of level 14 or later holds besides (`features.ts`). */
+export interface NotedFeatures {
+  readonly openTransaction: ProducerIdentity
+  /** Of the group of the consumer protocol. */
+  readonly member: OffsetCommitter
+  readonly link: {
+    readonly sourceClusterId: string
+    readonly sourceTopicId: string
+    readonly generation: number
+  }
+}
+
 export interface NotedState {
   /** The wall clock when the nodes ended: for whoever opens the fixture no time has passed, so that nothing in it expires. */
   readonly endedMs: number
   readonly clusterId: string
   readonly nodes: readonly number[]
+  /** Those of `nodes` that are no founders. */
+  readonly joined?: readonly number[]
   readonly draining: readonly number[]
   readonly topics: readonly NotedTopic[]
   /** By node, or '' for all. */
@@ -79,6 +98,7 @@ export interface NotedState {
   readonly groups: readonly NotedGroup[]
   readonly batches: readonly NotedBatch[]
   readonly stores?: NotedStores
+  readonly features?: NotedFeatures
 }
 
 export interface Fixture {
@@ -126,11 +146,11 @@ export function unpackData(directory: string, root: string): void {
   unpack(readFileSync(path.join(directory, 'data')), root)
 }
 
-/** Internal topics are not read as others. */
+/** Those with plain records: not of internal topics, nor of the topics of `features.ts`. */
 export function partitionsOf(
   state: Pick<NotedState, 'topics'>,
 ): { topic: string; partition: number }[] {
   return state.topics
-    .filter(({ name }) => !name.startsWith('__'))
+    .filter(({ name }) => !name.startsWith('_') && !name.startsWith(FEATURE_PREFIX))
     .flatMap(({ name, replicas }) => replicas.map((_, partition) => ({ topic: name, partition })))
 }

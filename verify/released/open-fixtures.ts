@@ -1,12 +1,13 @@
 // Data of released builds opens for ever: today's nodes start over what those of a released build left behind when they were killed
 // under load, or stopped, and everything that was acknowledged is there. Then they write on, stop, and open it once more. Where a
-// fixture has a bucket, its tiered records are read from there, and its backup is restored.
+// fixture has a bucket, its tiered records are read from there, and its backup is restored. Where it has open transactions,
+// groups, schemas and a link, they continue (`features.ts`).
 
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { describe, test } from 'node:test'
+import { after, describe, test } from 'node:test'
 import { byPlace, listAllGroups } from '../../src/client/admin-groups.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { Coordinator } from '../../src/client/coordinator.ts'
@@ -17,7 +18,9 @@ import { runOk, waitFor } from '../../src/chaos/processes/process.ts'
 import { here } from '../cluster/restarting.ts'
 import { differences } from './compare.ts'
 import { describeCluster } from './describe.ts'
+import { checkContinued, checkRestored, continueFeatures } from './features.ts'
 import {
+  FEATURE_PREFIX,
   type Fixture,
   fixturesDirectory,
   type NotedGroup,
@@ -28,6 +31,7 @@ import {
 } from './fixture.ts'
 import { Notes, sendAsItIs } from './notes.ts'
 import { readAll } from './read-all.ts'
+import { RELEASES } from './releases.ts'
 import { type NodesPlace, Reopened } from './reopened.ts'
 import {
   backupArguments,
@@ -43,13 +47,23 @@ const SESSION_MS_MIN = 6_000
 const kinds = readdirSync(fixturesDirectory).flatMap((release) =>
   readdirSync(path.join(fixturesDirectory, release)).map((kind) => path.join(release, kind)),
 )
-const NODES_MAX = 3
+const NODES_MAX = 4
 const firstPort = await freePorts(NODES_MAX * kinds.length)
 
 describe('data of released builds opens with everything in it', () => {
   kinds.forEach((kind, i) => {
-    test(kind, () => open(path.join(fixturesDirectory, kind), firstPort + NODES_MAX * i))
+    test(kind, { timeout: 300_000 }, () =>
+      open(path.join(fixturesDirectory, kind), firstPort + NODES_MAX * i),
+    )
   })
+})
+
+// The nodes of a test that has timed out would keep this process alive.
+after(() => void setTimeout(() => process.exit(1), 10_000).unref())
+
+test('every release has fixtures', () => {
+  const expected = RELEASES.map(({ commit }) => commit.slice(0, 7))
+  assert.deepEqual(readdirSync(fixturesDirectory).toSorted(), expected.toSorted())
 })
 
 async function open(directory: string, raftPort: number): Promise<void> {
@@ -58,10 +72,15 @@ async function open(directory: string, raftPort: number): Promise<void> {
   try {
     unpackData(directory, root)
     const place = { root, raftPort }
-    const added = await started(place, fixture, (cluster) => writeOn(cluster, fixture))
+    const { stores, features } = fixture.state
+    const added = await started(place, fixture, async (nodes) => {
+      if (features !== undefined) await continueFeatures(nodes, features, here)
+      return writeOn(nodes.cluster, fixture)
+    })
     const records = [...fixture.records, ...added]
-    await started(place, { ...fixture, records }, () => Promise.resolve())
-    const { stores } = fixture.state
+    await started(place, { ...fixture, records }, async (nodes) => {
+      if (features !== undefined) await checkContinued(nodes)
+    })
     if (stores !== undefined) await checkBackup(place, fixture, stores)
   } finally {
     rmSync(root, { recursive: true })
@@ -72,7 +91,7 @@ async function open(directory: string, raftPort: number): Promise<void> {
 async function started<T>(
   place: NodesPlace,
   fixture: Fixture,
-  then: (cluster: Cluster) => Promise<T>,
+  then: (nodes: Reopened) => Promise<T>,
 ): Promise<T> {
   const nodes = await Reopened.start(
     place,
@@ -82,7 +101,7 @@ async function started<T>(
   let done: T
   try {
     await check(nodes, fixture)
-    done = await then(nodes.cluster)
+    done = await then(nodes)
   } finally {
     await nodes.stop()
   }
@@ -99,7 +118,7 @@ async function check(nodes: Reopened, fixture: Fixture): Promise<void> {
   if (stores !== undefined) assert.deepEqual(await describeSecurity(cluster), stores.security)
   const listed = await listAllGroups(cluster)
   assert.deepEqual(
-    listed.map(({ groupId }) => groupId),
+    listed.map(({ groupId }) => groupId).filter((id) => !id.startsWith(FEATURE_PREFIX)),
     groups.map(({ groupId }) => groupId),
   )
   for (const group of groups) await checkGroup(cluster, group)
@@ -121,7 +140,7 @@ async function checkBackup(
   mkdirSync(bucketIn(root), { recursive: true })
   const node = await Reopened.start(
     { ...place, root },
-    { ...state, nodes: [1] },
+    { endedMs: state.endedMs, nodes: [1] },
     storeConfigs(root),
   )
   try {
@@ -136,6 +155,7 @@ async function checkBackup(
     assert.ok(backedUp.some(({ topic }) => topic === TIERED_TOPIC))
     const read = await readAll(node.cluster, partitionsOf(state))
     assert.deepEqual(differences({ state, records: backedUp }, read), { missing: [], strange: [] })
+    if (state.features !== undefined) await checkRestored(node)
   } finally {
     await node.stop()
   }

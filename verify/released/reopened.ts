@@ -30,7 +30,7 @@ export class Reopened {
   /** The nodes have other addresses than they had. */
   static async start(
     { root, raftPort }: NodesPlace,
-    { nodes, endedMs }: Pick<NotedState, 'nodes' | 'endedMs'>,
+    { nodes, joined = [], endedMs }: Pick<NotedState, 'nodes' | 'joined' | 'endedMs'>,
     config: Readonly<Record<string, string>>,
   ): Promise<Reopened> {
     const complaints: string[] = []
@@ -39,11 +39,15 @@ export class Reopened {
     const startedMs = clock.monotonicMs()
     const nowMs = (): number => Math.round(endedMs + clock.monotonicMs() - startedMs)
     const env = { ...world, clock: { nowMs, monotonicMs: () => clock.monotonicMs() } }
-    const peers = nodes.map((nodeId, i) => ({ nodeId, host: '127.0.0.1', port: raftPort + i }))
-    const started = peers.map((raft) =>
+    const all = nodes.map((nodeId, i) => ({ nodeId, host: '127.0.0.1', port: raftPort + i }))
+    const peers = all.filter(({ nodeId }) => !joined.includes(nodeId))
+    const started = all.map((raft) =>
       Chronik.start({
         ...{ env, nodeId: raft.nodeId, dataDir: path.join(root, String(raft.nodeId)) },
-        ...(nodes.length > 1 ? { cluster: { raft, peers } } : {}),
+        ...(nodes.length > 1
+          ? { cluster: { raft, peers, ...(peers.includes(raft) ? {} : { join: peers }) } }
+          : {}),
+        http: { host: '127.0.0.1', port: 0 },
         config: { 'group.initial.rebalance.delay.ms': '0', ...config },
         // Larger ones take their time to be written ahead.
         storage: { journalFileBytes: 1 << 20 },
@@ -54,6 +58,10 @@ export class Reopened {
 
   get bootstrap(): string {
     return this.#nodes.map(({ bootstrap }) => bootstrap).join()
+  }
+
+  get http(): string {
+    return `127.0.0.1:${this.#nodes[0]?.http?.port}`
   }
 
   /** Nodes that are to lead nothing. */

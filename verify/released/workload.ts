@@ -20,12 +20,12 @@ import { fetchCommitted } from '../../src/client/group-offsets.ts'
 import type { Producer } from '../../src/client/producer.ts'
 import { CODECS } from '../../src/records/codecs.ts'
 import { sleep } from '../../src/chaos/processes/process.ts'
-import type { NotedGroup } from './fixture.ts'
+import { FEATURE_PREFIX, type NotedGroup } from './fixture.ts'
 import type { Notes } from './notes.ts'
 import { readAll } from './read-all.ts'
 
 const COMPACTED = 'latest'
-const SPREAD = 'orders.v1'
+export const SPREAD = 'orders.v1'
 const LONE = 'lone'
 const LARGE = 'large'
 /** Larger than what goes through the journal. */
@@ -138,8 +138,8 @@ export async function load(notes: Notes, signal: AbortSignal): Promise<void> {
     send(SPREAD, i % 3, null, `order ${i}`)
     send(LONE, i % 3, `${i}`, `line ${i}`)
     if (i % 2 === 0) send(COMPACTED, 0, `late key ${i % KEYS}`, `load ${i}`)
-    if (i % 40 === 20) send(LARGE, 0, null, `large ${i} `.padEnd(LARGE_BYTES, '.'))
-    await sleep(15)
+    if (i % 40 === 10) send(LARGE, 0, null, `large ${i} `.padEnd(LARGE_BYTES, '.'))
+    await sleep(60)
   }
   await Promise.all(sent)
 }
@@ -167,6 +167,7 @@ export async function formGroups(
   const member = await open('living', SESSION_MS_MAX)
   const groups: NotedGroup[] = []
   for (const { groupId } of await listAllGroups(cluster)) {
+    if (groupId.startsWith(FEATURE_PREFIX)) continue
     const found = await fetchCommitted(new Coordinator(cluster, groupId), groupId, null, 10_000)
     const offsets = found
       .map(({ topic, partition, offset }) => ({ topic, partition, offset }))

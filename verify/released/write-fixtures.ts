@@ -5,6 +5,7 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { Level } from '../../src/base/format-level.ts'
+import { listReassignments, reassignPartitions } from '../../src/client/admin-reassignments.ts'
 import { Cluster } from '../../src/client/cluster.ts'
 import { findOffsets } from '../../src/client/partition-offsets.ts'
 import { nodeEnv } from '../../src/env/node/node-env.ts'
@@ -13,7 +14,15 @@ import { runOk, sleep, waitFor } from '../../src/chaos/processes/process.ts'
 import { ChronikServer } from '../../src/chaos/processes/server.ts'
 import { releasedBuild } from './checkout.ts'
 import { describeCluster } from './describe.ts'
-import { fixturesDirectory, type NotedStores, partitionsOf, writeFixture } from './fixture.ts'
+import { beginFeatures, fillFeatures, TRANSACTIONAL } from './features.ts'
+import {
+  fixturesDirectory,
+  HTTP_TOKEN,
+  type NotedStores,
+  partitionsOf,
+  writeFixture,
+} from './fixture.ts'
+import { linkTopic } from './link-source.ts'
 import { Notes } from './notes.ts'
 import { findRelease, type Release } from './releases.ts'
 import {
@@ -25,7 +34,7 @@ import {
   storeConfigs,
   TIERED_TOPIC,
 } from './stores.ts'
-import { fill, formGroups, load, untilCompacted } from './workload.ts'
+import { fill, formGroups, load, SPREAD, untilCompacted } from './workload.ts'
 
 interface Kind {
   readonly name: string
@@ -35,7 +44,6 @@ interface Kind {
 
 const KINDS: readonly Kind[] = [
   { name: 'cluster', nodes: [1, 2, 3], end: 'killed' },
-  { name: 'alone', nodes: [1], end: 'killed' },
   { name: 'alone-stopped', nodes: [1], end: 'stopped' },
 ]
 
@@ -48,14 +56,32 @@ const SETTINGS = [
   'log.retention.check.interval.ms=500',
 ]
 
+const FEATURE_SETTINGS = {
+  'transaction.state.log.num.partitions': '1',
+  'share.coordinator.state.topic.num.partitions': '1',
+}
+
 const LOAD_MS = 1_000
+const JOINED = 4
+/** Members dial their stored addresses whenever a fixture is opened, until they learn the new ones. No other test listens on this host. */
+const RAFT_HOST = '127.0.14.1'
 
 class Nodes {
-  readonly #servers: readonly ChronikServer[]
+  readonly cluster: Cluster
+  readonly #servers: ChronikServer[]
+  readonly #joining: ChronikServer
   readonly #program: string
   readonly #tokenFile: string
 
-  private constructor(program: string, tokenFile: string, servers: readonly ChronikServer[]) {
+  private constructor(
+    program: string,
+    tokenFile: string,
+    servers: ChronikServer[],
+    joining: ChronikServer,
+  ) {
+    const bootstrap = servers.map(({ port }) => ({ host: '127.0.0.1', port }))
+    this.cluster = new Cluster(nodeEnv(), { bootstrap, requestTimeoutMs: 20_000 })
+    this.#joining = joining
     this.#tokenFile = tokenFile
     this.#program = program
     this.#servers = servers
@@ -68,14 +94,14 @@ class Nodes {
     configs: Readonly<Record<string, string>>,
   ): Promise<Nodes> {
     const tokenFile = path.join(root, 'token')
-    writeFileSync(tokenFile, 'the-token-of-the-http-api-of-a-fixture', { mode: 0o600 })
+    writeFileSync(tokenFile, HTTP_TOKEN, { mode: 0o600 })
     const settings = [
       ...SETTINGS,
       `http.token.file=${tokenFile}`,
       ...Object.entries(configs).map((config) => config.join('=')),
     ]
-    const base = await freePorts(3 * ids.length)
-    const raft = ids.map((id, i) => `${id}@127.0.0.1:${base + 2 * ids.length + i}`)
+    const base = await freePorts(3 * ids.length + 3)
+    const raft = ids.map((id, i) => `${id}@${RAFT_HOST}:${base + 2 * ids.length + i}`)
     const servers = ids.map(
       (nodeId, i) =>
         new ChronikServer({
@@ -87,14 +113,46 @@ class Nodes {
           ],
         }),
     )
-    const nodes = new Nodes(program, tokenFile, servers)
+    const port = base + 3 * ids.length
+    const joining = new ChronikServer({
+      directory: path.join(root, String(JOINED)),
+      program: [program],
+      nodeId: JOINED,
+      port,
+      settings: [
+        ...settings.flatMap((setting) => ['--set', setting]),
+        `--raft=${RAFT_HOST}:${port + 2}`,
+        `--join=${RAFT_HOST}:${base + 2 * ids.length}`,
+      ],
+    })
+    const nodes = new Nodes(program, tokenFile, servers, joining)
     await nodes.all((server) => server.start())
     return nodes
   }
 
-  get cluster(): Cluster {
-    const bootstrap = this.#servers.map(({ port }) => ({ host: '127.0.0.1', port }))
-    return new Cluster(nodeEnv(), { bootstrap, requestTimeoutMs: 20_000 })
+  get bootstrap(): string {
+    return this.#servers[0]!.bootstrap
+  }
+
+  get http(): string {
+    return `127.0.0.1:${this.#servers[0]!.port + 1}`
+  }
+
+  async join(): Promise<void> {
+    this.#servers.push(this.#joining)
+    await this.#joining.start()
+    await waitFor('the join', 120_000, async () => {
+      const { nodes } = await this.cluster.refresh([])
+      return nodes.some(({ id }) => id === JOINED) || undefined
+    })
+  }
+
+  /** Moves a replica of the topic's first partition to the node that joined. */
+  async move(topic: string): Promise<void> {
+    await reassignPartitions(this.cluster, topic, [{ partition: 0, replicas: [JOINED, 1, 2] }])
+    await waitFor('the move', 120_000, async () => {
+      return (await listReassignments(this.cluster)).size === 0 || undefined
+    })
   }
 
   async all(what: (server: ChronikServer) => Promise<unknown>): Promise<void> {
@@ -115,19 +173,21 @@ class Nodes {
 
   /** Resolves when no node has the first segment of the tiered topic on its disk. */
   async untilTiered(): Promise<void> {
-    const isLocal = (server: ChronikServer): boolean =>
-      existsSync(path.join(server.partitionDirectory(TIERED_TOPIC, 0)!, `${'0'.repeat(20)}.log`))
+    const isLocal = (server: ChronikServer): boolean => {
+      const directory = server.partitionDirectory(TIERED_TOPIC, 0)
+      return directory !== undefined && existsSync(path.join(directory, `${'0'.repeat(20)}.log`))
+    }
     await waitFor('tiering', 120_000, () => (this.#servers.some(isLocal) ? undefined : true))
   }
 
   async backUp(root: string): Promise<void> {
-    const addresses = ['--bootstrap', this.#servers[0]!.bootstrap, ...this.#http]
+    const addresses = ['--bootstrap', this.bootstrap, ...this.#http]
     mkdirSync(backupIn(root))
     await runOk(this.#program, ['backup', '--once', ...addresses, ...backupArguments(root)])
   }
 
   get #http(): readonly string[] {
-    return ['--http', `127.0.0.1:${this.#servers[0]!.port + 1}`, '--token-file', this.#tokenFile]
+    return ['--http', this.http, '--token-file', this.#tokenFile]
   }
 }
 
@@ -155,23 +215,39 @@ async function make(
   const program = path.join(releasedBuild(release), 'bin', 'chronik')
   const hasStores = release.level >= Level.TIERS && ids.length > 1
   if (hasStores) mkdirSync(bucketIn(root))
-  const nodes = await Nodes.start(program, root, ids, hasStores ? storeConfigs(root) : {})
+  const hasFeatures = release.level >= Level.LINK
+  const joined = hasFeatures && ids.length > 1 ? [JOINED] : []
+  const nodes = await Nodes.start(program, root, ids, {
+    ...(hasStores ? storeConfigs(root) : {}),
+    ...(hasFeatures ? FEATURE_SETTINGS : {}),
+  })
   const { cluster } = nodes
   const notes = new Notes(cluster)
   try {
     await fill(cluster, notes, ids)
     if (hasStores) await fillStores(cluster, notes, ids.length)
+    if (hasFeatures) {
+      await fillFeatures(nodes, ids.length)
+      await linkTopic(program, root, nodes)
+    }
+    if (joined.length > 0) {
+      await nodes.join()
+      await nodes.move(SPREAD)
+    }
     // A stop leaves everything in segments, which can then be compacted.
     await nodes.all((server) => server.stop())
     await nodes.all((server) => server.start())
     await untilCompacted(cluster)
     const stores = hasStores ? { stores: await noteStores(nodes, cluster, root) } : {}
+    // This move is only in the journals, the other one in the checkpoints.
+    if (joined.length > 0) await nodes.move(TRANSACTIONAL)
     const draining = ids.slice(1).slice(-1)
     for (const node of draining) await nodes.drain(node)
     const done = new AbortController()
     const loading = load(notes, done.signal)
     await nodes.killFirst()
     const { groups, member } = await formGroups(cluster)
+    const features = hasFeatures ? await beginFeatures(cluster) : undefined
     const state = await describeCluster(cluster)
     await sleep(LOAD_MS)
     if (end === 'stopped') {
@@ -181,14 +257,17 @@ async function make(
     await nodes.all((server) => (end === 'killed' ? server.kill() : server.stop()))
     const endedMs = Date.now()
     member.abort()
+    features?.abort()
     done.abort()
     // Answers that were on their way count.
     await sleep(200)
     notes.abort()
     await loading
     const { records, batches } = notes
-    const whole = { endedMs, nodes: ids, draining, ...state, groups, batches, ...stores }
-    writeFixture(target, { state: whole, records }, gathered(root, ids))
+    const all = [...ids, ...joined]
+    const later = features === undefined ? {} : { joined, features: features.noted }
+    const whole = { endedMs, nodes: all, draining, ...state, groups, batches, ...stores, ...later }
+    writeFixture(target, { state: whole, records }, gathered(root, all))
     console.log(`${name}: ${records.length} records`)
   } finally {
     await nodes.all((server) => server.kill())

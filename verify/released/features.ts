@@ -1,0 +1,227 @@
+// The part of a fixture that needs feature level 14: transactions, a group of the consumer protocol, a share group, schemas and a linked
+// topic. Their topics and groups have a prefix, which keeps them out of the checks of plain records and classic groups.
+
+import assert from 'node:assert/strict'
+import { runOk, waitFor } from '../../src/chaos/processes/process.ts'
+import { alterConfig } from '../../src/client/admin-configs.ts'
+import { listAllGroups } from '../../src/client/admin-groups.ts'
+import { createTopic } from '../../src/client/admin-topics.ts'
+import type { Cluster } from '../../src/client/cluster.ts'
+import { Coordinator } from '../../src/client/coordinator.ts'
+import { GroupConsumer } from '../../src/client/group-consumer.ts'
+import { commitOffsets, fetchCommitted } from '../../src/client/group-offsets.ts'
+import { Producer } from '../../src/client/producer.ts'
+import { findShareOffsets } from '../../src/client/share/admin-share-offsets.ts'
+import { TransactionRequests } from '../../src/client/transactions/transaction-requests.ts'
+import { describeLinks } from '../../src/link/link-state.ts'
+import { avroRecord } from '../../src/server/testing/registry-client.ts'
+import {
+  initialized,
+  transact,
+  valuesOf,
+  workOn,
+} from '../../src/server/testing/transaction-script.ts'
+import { FEATURE_PREFIX, HTTP_TOKEN, type NotedFeatures } from './fixture.ts'
+
+export interface FeatureNodes {
+  readonly cluster: Cluster
+  readonly bootstrap: string
+  /** One node's HTTP port, as host:port. */
+  readonly http: string
+}
+
+export const TRANSACTIONAL = `${FEATURE_PREFIX}transactional`
+export const LINKED = `${FEATURE_PREFIX}linked`
+export const LINKED_VALUES = ['copied 1', 'copied 2']
+const READERS = `${FEATURE_PREFIX}readers`
+const PIPELINE = `${FEATURE_PREFIX}pipeline`
+const WORKERS = { groupId: `${FEATURE_PREFIX}workers`, topics: [TRANSACTIONAL] }
+const OPEN_ID = 'open'
+const PLACE = { topic: TRANSACTIONAL, partition: 0 }
+const TIMEOUT_MS = 60_000
+
+const [ORDER_1, ORDER_2] = [avroRecord('Order', 'x'), avroRecord('Order', 'x', 'y')]
+const PROTOBUF = {
+  schemaType: 'PROTOBUF',
+  schema: 'syntax = "proto3";\nmessage M { int32 x = 1; }',
+}
+const JSON_SCHEMA = { schemaType: 'JSON', schema: '{"type":"string"}' }
+const REFERRING = {
+  ...avroRecord('Invoice', { name: 'order', type: 'Order' }),
+  references: [{ name: 'Order', subject: 'orders', version: 2 }],
+}
+/** Their ids are 2 and up; id 1 is a deleted version. */
+const SCHEMAS = { orders: ORDER_2, protobuf: PROTOBUF, json: JSON_SCHEMA, invoices: REFERRING }
+
+/** `line` is a method and a path of the schema registry. */
+async function registry({ http }: FeatureNodes, line: string, body?: object): Promise<unknown> {
+  const [method = '', path = ''] = line.split(' ')
+  const response = await fetch(`http://${http}/schema-registry${path}`, {
+    method,
+    headers: { authorization: `Bearer ${HTTP_TOKEN}`, 'content-type': 'application/json' },
+    body: body === undefined ? null : JSON.stringify(body),
+    signal: AbortSignal.timeout(TIMEOUT_MS),
+  })
+  const text = await response.text()
+  assert.ok(response.ok, `${line}: ${text}`)
+  return JSON.parse(text)
+}
+
+export async function produceValue(cluster: Cluster, topic: string, text: string): Promise<void> {
+  const producer = new Producer(cluster)
+  await producer.send({ topic, partition: 0, key: null, value: Buffer.from(text) })
+  await producer.close()
+}
+
+/** A commit is answered before its markers are written. */
+export async function untilValues(
+  cluster: Cluster,
+  topic: string,
+  expected: readonly string[],
+): Promise<void> {
+  const values = await waitFor(`the records of ${topic}`, TIMEOUT_MS, async () => {
+    const read = await valuesOf(cluster, topic)
+    return read.length < expected.length ? undefined : read
+  })
+  assert.deepEqual(values, expected)
+}
+
+async function offsetsOf(cluster: Cluster, groupId: string): Promise<number[]> {
+  const found = await fetchCommitted(new Coordinator(cluster, groupId), groupId, null, TIMEOUT_MS)
+  return found.map(({ offset }) => offset)
+}
+
+/** Writes what the nodes checkpoint at their restart, and what the backup holds. */
+export async function fillFeatures(nodes: FeatureNodes, replicationFactor: number): Promise<void> {
+  const { cluster } = nodes
+  await createTopic(cluster, { name: TRANSACTIONAL, partitions: 1, replicationFactor })
+  for (const [protocol, values] of [
+    [1, ['a', 'b']],
+    [2, ['c']],
+  ] as const) {
+    const producer = await initialized(cluster, `version-${protocol}`, { protocol })
+    await transact(producer, { topic: TRANSACTIONAL, values, end: 'commit' })
+    await transact(producer, { topic: TRANSACTIONAL, values: ['aborted'], end: 'abort' })
+    producer.close()
+  }
+  await alterConfig(
+    cluster,
+    { type: 'group', name: WORKERS.groupId },
+    { 'share.auto.offset.reset': 'earliest', 'share.isolation.level': 'read_committed' },
+  )
+  await workOn(cluster, WORKERS, 3, (value) => value !== 'b')
+  await registry(nodes, 'POST /subjects/orders/versions', ORDER_1)
+  for (const [subject, schema] of Object.entries(SCHEMAS)) {
+    await registry(nodes, `POST /subjects/${subject}/versions`, schema)
+  }
+  await registry(nodes, 'PUT /config/orders', { compatibility: 'FULL' })
+  await registry(nodes, 'DELETE /subjects/orders/versions/1')
+}
+
+/** Leaves a transaction open and a member in its group. The caller calls `abort` after the nodes have ended. */
+export async function beginFeatures(
+  cluster: Cluster,
+): Promise<{ readonly noted: NotedFeatures; readonly abort: () => void }> {
+  const open = await initialized(cluster, OPEN_ID)
+  await transact(open, { topic: TRANSACTIONAL, values: ['open'], end: 'open' })
+  await open.sendOffsets(PIPELINE, [{ ...PLACE, offset: 2 }])
+  const reader = new GroupConsumer(cluster, {
+    groupId: READERS,
+    topics: [TRANSACTIONAL],
+    protocol: 'consumer',
+    startAt: 'beginning',
+    autoCommitMs: undefined,
+  })
+  while (reader.assignment.length === 0) await reader.poll(100)
+  await reader.commit([{ ...PLACE, offset: 1 }])
+  const [link] = await describeLinks(cluster)
+  assert.ok(open.identity !== undefined && link !== undefined)
+  const { sourceClusterId, sourceTopicId, generation } = link
+  const noted = {
+    openTransaction: open.identity,
+    member: reader.committer,
+    link: { sourceClusterId, sourceTopicId, generation },
+  }
+  const abort = (): void => {
+    reader.abort()
+    open.close()
+  }
+  return { noted, abort }
+}
+
+async function checkSchemas(nodes: FeatureNodes): Promise<void> {
+  assert.deepEqual(await registry(nodes, 'GET /subjects/orders/versions'), [2])
+  assert.partialDeepStrictEqual(await registry(nodes, 'GET /schemas/ids/1'), ORDER_1)
+  assert.partialDeepStrictEqual(await registry(nodes, 'GET /config/orders'), {
+    compatibilityLevel: 'FULL',
+  })
+  for (const [i, [subject, schema]] of Object.entries(SCHEMAS).entries()) {
+    const found = await registry(nodes, `POST /subjects/${subject}`, schema)
+    assert.partialDeepStrictEqual(found, { id: i + 2 })
+  }
+}
+
+/** At the first start over a fixture: everything is as it was left, and the work that was in progress can be finished. */
+export async function continueFeatures(
+  nodes: FeatureNodes,
+  noted: NotedFeatures,
+  program: string,
+): Promise<void> {
+  const { cluster } = nodes
+  assert.deepEqual(
+    [await offsetsOf(cluster, READERS), await offsetsOf(cluster, PIPELINE)],
+    [[1], []],
+  )
+  const further = [{ ...PLACE, offset: 2 }]
+  await commitOffsets(new Coordinator(cluster, READERS), READERS, further, noted.member, TIMEOUT_MS)
+  await untilValues(cluster, TRANSACTIONAL, ['a', 'b', 'c'])
+  const options = { transactionalId: OPEN_ID, timeoutMs: TIMEOUT_MS }
+  const requests = new TransactionRequests(cluster, options)
+  await requests.end(2, noted.openTransaction, true, () => assert.fail('an unknown outcome'))
+  requests.close()
+  assert.deepEqual((await workOn(cluster, WORKERS, 2)).toSorted(), ['b', 'open'])
+  const types = new Map((await listAllGroups(cluster)).map(({ groupId, type }) => [groupId, type]))
+  assert.deepEqual([types.get(READERS), types.get(WORKERS.groupId)], ['consumer', 'share'])
+
+  await checkSchemas(nodes)
+  const added = await registry(nodes, 'POST /subjects/added/versions', avroRecord('Added', 'x'))
+  assert.partialDeepStrictEqual(added, { id: Object.keys(SCHEMAS).length + 2 })
+
+  assert.partialDeepStrictEqual(await describeLinks(cluster), [{ name: LINKED, ...noted.link }])
+  await assert.rejects(produceValue(cluster, LINKED, 'too early'), /link/i)
+  await runOk(program, [
+    'link',
+    'failover',
+    '--yes',
+    '--bootstrap',
+    nodes.bootstrap,
+    '--http',
+    nodes.http,
+  ])
+  await produceValue(cluster, LINKED, 'own')
+}
+
+/** At the second start: what `continueFeatures` did is there too. */
+export async function checkContinued(nodes: FeatureNodes): Promise<void> {
+  const { cluster } = nodes
+  await untilValues(cluster, TRANSACTIONAL, ['a', 'b', 'c', 'open'])
+  assert.deepEqual(
+    [await offsetsOf(cluster, READERS), await offsetsOf(cluster, PIPELINE)],
+    [[2], [2]],
+  )
+  await produceValue(cluster, TRANSACTIONAL, 'last')
+  assert.deepEqual(await workOn(cluster, WORKERS, 1), ['last'])
+  await checkSchemas(nodes)
+  assert.deepEqual(await registry(nodes, 'GET /subjects/added/versions'), [1])
+  await untilValues(cluster, LINKED, [...LINKED_VALUES, 'own'])
+}
+
+/** After a restore of the fixture's backup. */
+export async function checkRestored(nodes: FeatureNodes): Promise<void> {
+  const { cluster } = nodes
+  await untilValues(cluster, TRANSACTIONAL, ['a', 'b', 'c'])
+  const [progress] = await findShareOffsets(cluster, WORKERS.groupId)
+  assert.equal(progress?.startOffset, 1, 'the share group resumes at the record that it released')
+  await checkSchemas(nodes)
+  await untilValues(cluster, LINKED, LINKED_VALUES)
+}
