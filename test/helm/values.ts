@@ -21,6 +21,13 @@ const EXTERNAL_ISSUER = {
   group: 'awspca.cert-manager.io',
 }
 const ROLE = 'arn:aws:iam::123456789012:role/chronik'
+const MONITORED = { monitoring: { serviceMonitor: { enabled: true } } }
+
+function scrapeOf(rendered: Rendered): Readonly<Record<string, unknown>> {
+  const [endpoint] = rendered.one('ServiceMonitor').spec['endpoints'] as Record<string, unknown>[]
+  assert.ok(endpoint !== undefined)
+  return endpoint
+}
 
 export const accepted: readonly Accepted[] = [
   {
@@ -37,7 +44,7 @@ export const accepted: readonly Accepted[] = [
         [['INSIDE', 'SASL_SSL', 'log-2.shop.svc.cluster.local']],
       )
       assert.equal(node.cluster?.peers?.length, 3)
-      assert.equal(node.httpEncryption, 'required')
+      assert.deepEqual([node.httpEncryption, node.httpMetrics], ['required', 'rights'])
       const graceMs = rendered.pod.terminationGracePeriodSeconds * 1000
       assert.ok(graceMs >= Number(node.config['chronik.stop.wait.ms']) + 5000)
       assert.equal(node.config['super.users'], 'User:admin;Token:http')
@@ -310,13 +317,29 @@ export const accepted: readonly Accepted[] = [
       for (const kind of ['ServiceMonitor', 'PodMonitor']) {
         assert.equal(rendered.one(kind).metadata.labels?.['release'], 'prometheus')
       }
-      assert.match(
-        JSON.stringify(rendered.one('ServiceMonitor').spec),
-        /"password":{[^}]*"scraper"/,
-      )
+      assert.match(JSON.stringify(scrapeOf(rendered)), /"password":{[^}]*"scraper"/)
+      assert.equal(scrapeOf(rendered)['authorization'], undefined)
       assert.ok((rendered.one('PrometheusRule').spec['groups'] as object[]).length > 3)
     },
   },
+  {
+    name: 'a ServiceMonitor without a user sends the HTTP token over TLS',
+    values: MONITORED,
+    check: (rendered) => {
+      assert.partialDeepStrictEqual(scrapeOf(rendered), {
+        scheme: 'https',
+        authorization: { credentials: { name: 'log-secrets', key: 'http-token' } },
+      })
+    },
+  },
+  ...[{ access: 'open' }, { config: { 'http.metrics': 'all' } }].map((values) => ({
+    name: `with ${JSON.stringify(values)}, /metrics is open and Prometheus gets no token`,
+    values: { ...MONITORED, ...values },
+    check: (rendered: Rendered) => {
+      assert.equal(rendered.startOf(0).httpMetrics, 'all')
+      assert.equal(scrapeOf(rendered)['authorization'], undefined)
+    },
+  })),
   {
     name: 'everything that charts let people add',
     values: {

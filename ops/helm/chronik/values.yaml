@@ -131,7 +131,8 @@ monitoring:
   serviceMonitor:
     enabled: false
     labels: {}
-    # A Secret with the `username` and `password` of a Chronik user, for config http.metrics: rights (docs/kubernetes.md).
+    # A Secret with the `username` and `password` of the Chronik user that Prometheus scrapes as (docs/kubernetes.md).
+    # Empty: with access: secured, Prometheus gets the cluster's HTTP token, which is a superuser.
     basicAuthSecret: ""
   # The alert rules of ops/prometheus/alerts.yaml.
   rules:

@@ -89,6 +89,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- $_ := set $settings "authorizer.class.name" "org.apache.kafka.metadata.authorizer.StandardAuthorizer" -}}
 {{- $_ := set $settings "super.users" "User:admin;Token:http" -}}
 {{- $_ := set $settings "http.encryption" "required" -}}
+{{- $_ := set $settings "http.metrics" "rights" -}}
 {{- $_ := set $settings "ssl.keystore.location" "/etc/chronik/certificate/tls.crt" -}}
 {{- $_ := set $settings "chronik.ssl.key.location" "/etc/chronik/certificate/tls.key" -}}
 {{- $_ := set $settings "chronik.cluster.encryption" "required" -}}
@@ -103,6 +104,11 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- $_ := set $settings "super.users" (printf "User:admin;Token:http;%s" (get $config "super.users")) -}}
 {{- end -}}
 {{ toJson $settings }}
+{{- end }}
+
+{{/* Whether /metrics of a secured cluster requires authentication, which `config` may turn off. */}}
+{{- define "chronik.guardsMetrics" -}}
+{{ if and (include "chronik.isSecured" .) (eq (get (include "chronik.settings" . | fromJson) "http.metrics") "rights") }}yes{{ end }}
 {{- end }}
 
 {{/* How many nodes may be away at a time, so that partitions with the default number of replicas go on. */}}

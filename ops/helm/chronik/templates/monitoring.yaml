@@ -21,10 +21,13 @@ spec:
             name: {{ include "chronik.certificateSecret" $ }}
             key: ca.crt
       {{- end }}
-      {{- with .basicAuthSecret }}
+      {{- if .basicAuthSecret }}
       basicAuth:
-        username: { name: {{ quote . }}, key: username }
-        password: { name: {{ quote . }}, key: password }
+        username: { name: {{ quote .basicAuthSecret }}, key: username }
+        password: { name: {{ quote .basicAuthSecret }}, key: password }
+      {{- else if include "chronik.guardsMetrics" $ }}
+      authorization:
+        credentials: { name: {{ $.Release.Name }}-secrets, key: http-token }
       {{- end }}
       relabelings:
         # The alert rules know clusters by jobs of such names, and nodes keep theirs when they get other addresses.
