@@ -105,7 +105,9 @@ export async function orInstall(
   packages: readonly string[],
 ): Promise<string | undefined> {
   if (await there()) return undefined
-  const install = ['install', '-y', '--no-install-recommends', ...packages]
+  // Another installation may hold dpkg's lock.
+  const patient = ['-o', 'DPkg::Lock::Timeout=120']
+  const install = [...patient, 'install', '-y', '--no-install-recommends', ...packages]
   const asRoot = process.getuid?.() === 0
   const apt = (args: readonly string[]) =>
     asRoot ? run('apt-get', args, aptOptions) : run('sudo', ['-n', 'apt-get', ...args], aptOptions)

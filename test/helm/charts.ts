@@ -3,6 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { type Finished, run } from '../../src/chaos/processes/process.ts'
+import type { Release } from '../../verify/released/releases.ts'
 import type { Plane } from '../kubernetes/plane/plane.ts'
 import { releasedChart } from './released-chart.ts'
 import { type KubeObject, Rendered } from './rendered.ts'
@@ -33,8 +34,8 @@ export class Charts {
     await this.kubectl(['create', 'namespace', 'shop'])
   }
 
-  released(): string {
-    return releasedChart(this.#plane.directory)
+  released(release: Release): string {
+    return releasedChart(this.#plane.directory, release)
   }
 
   kubectl(args: readonly string[], input?: string): Promise<string> {

@@ -4,9 +4,10 @@
 //   node test/helm/run.ts [--only PATTERN]
 //
 // It needs Linux, root, conda-forge by micromamba, and Go's module proxy. The last line is `N passed, N failed`; the exit code is 0 only
-// without failures. What can't be had here is skipped, which with CI=true is a failure.
+// without failures. A machine that lacks something gets the reason and the exit code 77, or 1 with CI=true.
 
 import { commandLine } from '../../tools/command-line.ts'
+import { whyMissing } from '../../verify/released/checkout.ts'
 import { installPrograms } from '../kubernetes/plane/install.ts'
 import {
   endOfWorld,
@@ -15,11 +16,13 @@ import {
   worldDirectory,
 } from '../kubernetes/plane/namespaces.ts'
 import { startPlane } from '../kubernetes/plane/start.ts'
+import { notRunnable } from '../not-runnable.ts'
 import { Charts } from './charts.ts'
 import { lifecycleTests } from './lifecycle.ts'
 import { renderingTests } from './renderings.ts'
 import { scalingTests } from './scaling.ts'
 import { installTools } from './tools.ts'
+import { upgradeTests } from './upgrades.ts'
 
 export interface ChartTest {
   readonly name: string
@@ -31,11 +34,9 @@ const { values: options } = commandLine(import.meta.filename, {
 })
 
 async function main(): Promise<number> {
-  const why = (await installPrograms()) ?? (await installTools())
-  if (why === undefined)
-    return runInWorld({ program: [import.meta.filename, '--only', options.only] })
-  console.log(`skipped: ${why}`)
-  return process.env['CI'] === 'true' ? 1 : 0
+  const why = whyMissing() ?? (await installPrograms()) ?? (await installTools())
+  if (why !== undefined) return notRunnable(why)
+  return runInWorld({ program: [import.meta.filename, '--only', options.only] })
 }
 
 async function inside(): Promise<number> {
@@ -44,7 +45,12 @@ async function inside(): Promise<number> {
   const charts = new Charts(plane)
   await charts.addTypes()
   const counts = { passed: 0, failed: 0 }
-  const tests = [...renderingTests(charts), ...lifecycleTests(charts), ...scalingTests(charts)]
+  const tests = [
+    ...renderingTests(charts),
+    ...lifecycleTests(charts),
+    ...scalingTests(charts),
+    ...upgradeTests(charts),
+  ]
   for (const { name, run } of tests) {
     if (!new RegExp(options.only, 'i').test(name)) continue
     try {
@@ -58,7 +64,7 @@ async function inside(): Promise<number> {
   }
   await plane.stop()
   console.log(`${counts.passed} passed, ${counts.failed} failed`)
-  return counts.failed === 0 ? 0 : 1
+  return counts.failed === 0 && counts.passed > 0 ? 0 : 1
 }
 
 process.exit(await (worldDirectory() === undefined ? main() : inside()))

@@ -2,6 +2,7 @@
 // test/kubernetes scale a running cluster.
 
 import assert from 'node:assert/strict'
+import { RELEASE_0_2 } from '../../verify/released/releases.ts'
 import { chart, type Charts, type HelmVersion, helmVersions } from './charts.ts'
 import { Release } from './release.ts'
 import type { ChartTest } from './run.ts'
@@ -26,9 +27,9 @@ export function scalingTests(charts: Charts): readonly ChartTest[] {
     ...[1, 5].map((nodes) =>
       test(
         'Helm 3',
-        `the released chart with nodes=${nodes} is upgraded first`,
+        `the chart of 0.2.0 with nodes=${nodes} is upgraded first`,
         async (release) => {
-          await release.helm('install', { nodes, access: 'open' }, charts.released())
+          await release.helm('install', { nodes, access: 'open' }, charts.released(RELEASE_0_2))
           await release.untilPods(nodes)
           await release.refuses({ nodes: 7, access: 'open' }, /chronik cluster upgrade/)
           await release.helm('upgrade', { nodes, access: 'open' })

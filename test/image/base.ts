@@ -17,9 +17,13 @@ const NOTE_PACKAGES =
 /** Where Debian has the certificates that programs trust; a machine behind a proxy has that one's there too. */
 const CERTIFICATES = '/etc/ssl/certs/ca-certificates.crt'
 
+/** Installs what builds an image. Returns why that is impossible, or undefined. */
+export async function provideImageTools(): Promise<string | undefined> {
+  return (await provideTool('buildah')) ?? provideTool('mmdebstrap')
+}
+
 /** Its name, for the build argument BASE. */
 export async function baseImage(): Promise<string> {
-  await provideTool('buildah')
   // Another of these files makes another image.
   const hash = createHash('sha256').update(readFileSync(import.meta.filename))
   const tag = hash.update(process.version).digest('hex').slice(0, 12)
@@ -49,7 +53,6 @@ export async function baseImage(): Promise<string> {
 
 /** A Debian for this processor or another, as far as the image needs it. None of its programs has run. */
 export async function unpackSystem(directory: string, architecture?: string): Promise<void> {
-  await provideTool('mmdebstrap')
   rmSync(directory, { recursive: true, force: true })
   mkdirSync(path.dirname(directory), { recursive: true })
   const options = [`--include=${PACKAGES}`, `--extract-hook=${NOTE_PACKAGES}`]
@@ -59,8 +62,7 @@ export async function unpackSystem(directory: string, architecture?: string): Pr
   })
 }
 
-/** Throws where it can't be had. */
-export async function provideTool(name: string, debianPackage = name): Promise<void> {
-  const why = await orInstall(() => works(name, ['--version']), [debianPackage])
-  if (why !== undefined) throw new Error(why)
+/** Returns why it can't be installed, or undefined. */
+export function provideTool(name: string, debianPackage = name): Promise<string | undefined> {
+  return orInstall(() => works(name, ['--version']), [debianPackage])
 }

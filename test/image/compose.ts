@@ -16,17 +16,15 @@ export interface Service {
   readonly healthcheck?: { readonly test: readonly [kind: string, ...command: string[]] }
 }
 
-/** Needs a way to packages where it has not been called before. */
-export async function composeProgram(): Promise<string> {
-  const why = await installFromConda(directory, ['docker-compose'])
-  if (why !== undefined) throw new Error(why)
-  return path.join(directory, 'bin', 'docker-compose')
+/** Returns why it can't be installed, or undefined. */
+export function provideCompose(): Promise<string | undefined> {
+  return installFromConda(directory, ['docker-compose'])
 }
 
 /** The services by their names. Fails where the file is wrong. */
 export async function composeServices(): Promise<Readonly<Record<string, Service>>> {
   const args = ['--file', file, 'config', '--format', 'json']
-  const { stdout } = await runOk(await composeProgram(), args)
+  const { stdout } = await runOk(path.join(directory, 'bin', 'docker-compose'), args)
   const project = JSON.parse(stdout.toString()) as {
     readonly services: Readonly<Record<string, Service>>
   }

@@ -16,11 +16,15 @@ export interface EmulatedRoot {
   readonly emulator: readonly [program: string, ...args: string[]]
 }
 
+/** Returns why it can't be installed, or undefined. */
+export function provideEmulator(): Promise<string | undefined> {
+  return provideTool(emulator, 'qemu-user-static')
+}
+
 /** Makes what the Dockerfile would, unless it is there. */
 export async function emulatedRoot(): Promise<EmulatedRoot> {
   const directory = path.join(cacheDirectory, `root-${fingerprint()}-${architecture}`)
   if (!existsSync(directory)) {
-    await provideTool(emulator, 'qemu-user-static')
     const system = path.join(cacheDirectory, `system-${architecture}`)
     await unpackSystem(system, architecture)
     const staging = `${directory}.${process.pid}`

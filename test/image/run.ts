@@ -1,10 +1,13 @@
 // `npm run image`: builds the container image from its Dockerfile and runs it, where no container engine can be had. Needs Linux, root
-// and Debian's packages.
+// and Debian's packages; a machine without them gets the reason and the exit code 77.
 
 import { spawn } from 'node:child_process'
 import path from 'node:path'
-import { composeProgram } from './compose.ts'
-import { emulatedRoot } from './emulated.ts'
+import { provide } from '../compat/install.ts'
+import { notRunnable, whyNoNamespaces } from '../not-runnable.ts'
+import { provideImageTools } from './base.ts'
+import { provideCompose } from './compose.ts'
+import { emulatedRoot, provideEmulator } from './emulated.ts'
 import { imageRoot } from './root.ts'
 
 // What the tests start has a network, mounts and processes of its own. It reaches nobody outside, and the system takes everything back
@@ -18,7 +21,13 @@ ip link set containers up
 "$@"
 exit $?`
 
-await composeProgram()
+const why =
+  whyNoNamespaces() ??
+  (await provide('networks')) ??
+  (await provideImageTools()) ??
+  (await provideEmulator()) ??
+  (await provideCompose())
+if (why !== undefined) process.exit(notRunnable(why))
 await imageRoot()
 await emulatedRoot()
 const tests = [process.execPath, path.join(import.meta.dirname, 'tests.ts')]

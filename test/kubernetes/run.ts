@@ -6,11 +6,12 @@
 //   npm run kubernetes -- --shell               a cluster to try things in, with kubectl and helm; it ends with the shell
 //
 // It needs Linux, root, and conda-forge by micromamba. --scenario may be given several times; --directory keeps logs and disks there,
-// which else stay only after a failure. The last line is `N passed, N failed`, and the exit code is 0 only without failures. What
-// can't be had here is skipped, which with CI=true is a failure.
+// which else stay only after a failure. The last line is `N passed, N failed`, and the exit code is 0 only without failures. A
+// machine that can't run every scenario gets the reason and the exit code 77, or 1 with CI=true.
 
 import path from 'node:path'
 import { commandLine } from '../../tools/command-line.ts'
+import { notRunnable } from '../not-runnable.ts'
 import { installPrograms } from './plane/install.ts'
 import { interruptedCode, runInWorld, worldDirectory } from './plane/namespaces.ts'
 import { playInside } from './inside.ts'
@@ -43,20 +44,29 @@ async function main(): Promise<number> {
     return 2
   }
   const why = await installPrograms()
-  if (why !== undefined) return skip('everything', why)
-  const counts = { passed: 0, failed: 0, skipped: 0 }
+  if (why !== undefined) return notRunnable(why)
+  const counts = { passed: 0, failed: 0 }
+  const skipped: string[] = []
   for (const scenario of chosen.filter((one) => one !== undefined)) {
+    const lacking = await scenario.prepare?.()
+    if (lacking !== undefined) {
+      skipped.push(`${scenario.name}: ${lacking}`)
+      console.log(`=== ${scenario.name}: skipped, ${lacking}`)
+      continue
+    }
     const outcome = await play(scenario)
     if (outcome === 'interrupted') return interruptedCode
     counts[outcome]++
   }
   console.log(`${counts.passed} passed, ${counts.failed} failed`)
-  return counts.failed === 0 ? 0 : 1
+  if (counts.failed > 0) return 1
+  if (skipped.length === 0) return 0
+  return notRunnable(
+    `${skipped.length} of ${chosen.length} scenarios can't run, such as ${skipped[0]}`,
+  )
 }
 
-async function play(scenario: Scenario): Promise<'passed' | 'failed' | 'skipped' | 'interrupted'> {
-  const why = await scenario.prepare?.()
-  if (why !== undefined) return skip(scenario.name, why) === 0 ? 'skipped' : 'failed'
+async function play(scenario: Scenario): Promise<'passed' | 'failed' | 'interrupted'> {
   const startedMs = Date.now()
   console.log(`=== ${scenario.name}: ${scenario.about}`)
   const { directory, repeat } = options
@@ -73,12 +83,6 @@ async function play(scenario: Scenario): Promise<'passed' | 'failed' | 'skipped'
 
 function scenarioOf(wanted: string | undefined): Scenario | undefined {
   return [...scenarios, shell].find(({ name }) => name === wanted)
-}
-
-/** Gives the exit code: nobody's fault here, but CI has everything. */
-function skip(what: string, why: string): number {
-  console.log(`skipped ${what}: ${why}`)
-  return process.env['CI'] === 'true' ? 1 : 0
 }
 
 async function inside(): Promise<number> {

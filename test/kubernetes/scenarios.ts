@@ -11,9 +11,10 @@ import { orders } from './scenarios/orders.ts'
 import { podLife } from './scenarios/pod-life.ts'
 import { rolling } from './scenarios/rolling.ts'
 import { scaling, scalingAfterUpgrade } from './scenarios/scaling.ts'
+import { securedUpgrade } from './scenarios/secured-upgrade.ts'
 import { scenarioOf } from './scenarios/shaking.ts'
 import { shards } from './scenarios/shards.ts'
-import { upgrade } from './scenarios/upgrade.ts'
+import { upgrades } from './scenarios/upgrade.ts'
 import { volumeLost } from './scenarios/volume-lost.ts'
 
 export const scenarios: readonly Scenario[] = [
@@ -22,7 +23,8 @@ export const scenarios: readonly Scenario[] = [
   scenarioOf(rolling),
   scenarioOf(allGone),
   scenarioOf(orders),
-  scenarioOf(upgrade),
+  ...upgrades.map(scenarioOf),
+  securedUpgrade,
   scenarioOf(volumeLost),
   scenarioOf(scaling),
   ...scalingAfterUpgrade.map(scenarioOf),

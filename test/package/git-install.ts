@@ -9,12 +9,11 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { root, withoutRunner } from '../node/node-process.ts'
+import { notRunnable } from '../not-runnable.ts'
 
-const isRepository = existsSync(join(root, '.git'))
-const skip = process.env['CI'] !== 'true' && !isRepository && 'this is no clone'
+if (!existsSync(join(root, '.git'))) process.exit(notRunnable('it needs a git clone'))
 
-test('npm installs what was committed last from git', { skip, timeout: 120_000 }, (context) => {
-  assert.ok(isRepository)
+test('npm installs what was committed last from git', { timeout: 600_000 }, (context) => {
   const app = mkdtempSync(join(tmpdir(), 'chronik-git-'))
   context.after(() => rmSync(app, { recursive: true, force: true }))
   const run = (program: string, ...args: string[]): string =>

@@ -3,6 +3,7 @@
 import path from 'node:path'
 import { installFromConda } from '../../compat/conda.ts'
 import { provide } from '../../compat/install.ts'
+import { whyNoNamespaces } from '../../not-runnable.ts'
 
 const packages = [
   'kubernetes-server=1.34.3',
@@ -21,7 +22,9 @@ export const programs = path.join(
 
 /** Returns undefined when everything is there, else why it can't be. */
 export async function installPrograms(): Promise<string | undefined> {
-  if (process.platform !== 'linux') return 'the test world is made of namespaces, which are Linux’s'
-  if (process.getuid?.() !== 0) return 'only root may make the namespaces of the test world'
-  return (await provide('networks')) ?? installFromConda(path.dirname(programs), packages)
+  return (
+    whyNoNamespaces() ??
+    (await provide('networks')) ??
+    installFromConda(path.dirname(programs), packages)
+  )
 }

@@ -14,7 +14,12 @@ import {
 import path from 'node:path'
 import { runOk } from '../../../src/chaos/processes/process.ts'
 import { releasedBuild } from '../../../verify/released/checkout.ts'
-import { FIRST_RELEASE, LATEST_RELEASE, type Release } from '../../../verify/released/releases.ts'
+import {
+  FIRST_RELEASE,
+  LATEST_RELEASE,
+  type Release,
+  RELEASE_0_2,
+} from '../../../verify/released/releases.ts'
 import { imageRoot, type ImageRoot } from '../../image/root.ts'
 import { writeImageArchive, type ImageConfig } from '../kubelet/image-archive.ts'
 
@@ -34,7 +39,8 @@ export async function todaysImage(): Promise<PodImage> {
   return archived(todaysTag, root, () => Promise.resolve(root.directory))
 }
 
-export const releasedImage = (): Promise<PodImage> => imageOf(FIRST_RELEASE)
+export const firstReleaseImage = (): Promise<PodImage> => imageOf(FIRST_RELEASE)
+export const release02Image = (): Promise<PodImage> => imageOf(RELEASE_0_2)
 export const latestReleaseImage = (): Promise<PodImage> => imageOf(LATEST_RELEASE)
 
 /** Today's image with the program of a release. */

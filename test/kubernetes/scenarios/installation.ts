@@ -17,6 +17,7 @@ import { Figures } from '../../../verify/cluster/figures.ts'
 import { Group } from '../../../verify/cluster/group.ts'
 import { probe } from '../../../verify/cluster/probe.ts'
 import { judged } from '../../../verify/processes/judged.ts'
+import { findRelease } from '../../../verify/released/releases.ts'
 import { chart } from '../../helm/charts.ts'
 import { releasedChart } from '../../helm/released-chart.ts'
 import { imageStore } from '../kubelet/image-store.ts'
@@ -24,7 +25,7 @@ import { Kubelet } from '../kubelet/kubelet.ts'
 import type { Stage } from '../scenario.ts'
 import { ClientPod, kubeNamespace } from './client-pod.ts'
 import { ContainerLogs, type Pod } from './container-logs.ts'
-import { repository, todaysTag, type PodImage } from './images.ts'
+import { repository, type PodImage } from './images.ts'
 
 export const topic = 'ledger'
 export const release = 'chronik'
@@ -108,7 +109,8 @@ export class Installation {
     const { helm, directory } = this.#stage.plane
     // Released builds don't know the flags of today's chart.
     const { tag } = this.#values['image'] as { readonly tag: string }
-    const matching = tag === todaysTag ? chart : releasedChart(directory)
+    const released = findRelease(tag)
+    const matching = released === undefined ? chart : releasedChart(directory, released)
     await helm(['upgrade', '--install', release, matching, '-f', file, ...flags])
   }
 

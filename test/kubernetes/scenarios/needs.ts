@@ -1,6 +1,7 @@
 // What scenarios with pods need beside the control plane.
 
 import { provide } from '../../compat/install.ts'
+import { provideImageTools } from '../../image/base.ts'
 import { imageStore } from '../kubelet/image-store.ts'
 import { installContainerPrograms } from '../kubelet/install.ts'
 import { todaysImage, type PodImage } from './images.ts'
@@ -9,7 +10,10 @@ import { todaysImage, type PodImage } from './images.ts'
 export async function provideMachines(
   images: readonly (() => Promise<PodImage>)[] = [todaysImage],
 ): Promise<string | undefined> {
-  const why = (await installContainerPrograms()) ?? (await provide('confluent'))
+  const why =
+    (await provideImageTools()) ??
+    (await installContainerPrograms()) ??
+    (await provide('confluent'))
   if (why !== undefined) return why
   const archives: string[] = []
   for (const image of images) archives.push((await image()).archive)

@@ -1,7 +1,7 @@
 // A round of each scenario in one cluster, since most of the time would go into making others.
 
 import { allGone } from './all-gone.ts'
-import { releasedImage, todaysImage } from './images.ts'
+import { firstReleaseImage, todaysImage } from './images.ts'
 import { orders } from './orders.ts'
 import { rolling } from './rolling.ts'
 import type { Shaking } from './shaking.ts'
@@ -12,10 +12,10 @@ const parts = [rolling, orders, allGone, volumeLost] as const
 
 export const podLife: Shaking = {
   name: 'pod-life',
-  about: `an upgrade from the released build, then a round of ${parts.map(({ name }) => name).join(', ')}`,
-  images: [releasedImage, todaysImage],
+  about: `an upgrade from 0.1.0, then a round of ${parts.map(({ name }) => name).join(', ')}`,
+  images: [firstReleaseImage, todaysImage],
   async round(installation, number) {
-    if (number > 0) await become(installation, releasedImage)
+    if (number > 0) await become(installation, firstReleaseImage)
     await become(installation, todaysImage)
     for (const part of parts) await part.round(installation, number)
   },

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import type { ClusterStatus } from '../../../src/admin/cluster-status.ts'
 import { waitFor } from '../../../src/chaos/processes/process.ts'
-import { latestReleaseImage, todaysImage } from './images.ts'
+import { release02Image, todaysImage } from './images.ts'
 import { type Installation, release, topic } from './installation.ts'
 import type { Shaking } from './shaking.ts'
 import { become } from './upgrade.ts'
@@ -29,8 +29,8 @@ export const scaling: Shaking = {
 
 export const scalingAfterUpgrade: readonly Shaking[] = [1, 3, 5].map((nodes) => ({
   name: `upgrade-and-scale-${nodes}`,
-  about: `the latest release, installed by its own chart with nodes=${nodes}, is upgraded and scaled`,
-  images: [latestReleaseImage, todaysImage],
+  about: `version 0.2.0, installed by its own chart with nodes=${nodes}, is upgraded and scaled`,
+  images: [release02Image, todaysImage],
   values: { ...sharedMachines, nodes },
   async round(installation, number) {
     if (number === 0) {

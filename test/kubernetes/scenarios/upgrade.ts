@@ -1,18 +1,30 @@
-// The released build becomes today's and goes back, as images of two versions.
+// A released build becomes today's and goes back, each with its own chart and image.
 
-import { releasedImage, repository, todaysImage, type PodImage } from './images.ts'
+import { LATEST_RELEASE } from '../../../verify/released/releases.ts'
+import {
+  firstReleaseImage,
+  latestReleaseImage,
+  repository,
+  todaysImage,
+  type PodImage,
+} from './images.ts'
 import type { Installation } from './installation.ts'
 import type { Shaking } from './shaking.ts'
 
-export const upgrade: Shaking = {
-  name: 'upgrade',
-  about: 'from the released build to today’s and back, by helm upgrade: no produce fails',
-  images: [releasedImage, todaysImage],
+const upgradeFrom = (name: string, version: string, image: () => Promise<PodImage>): Shaking => ({
+  name,
+  about: `from ${version} to today’s build and back, by helm upgrade: no produce fails`,
+  images: [image, todaysImage],
   async round(installation) {
     await become(installation, todaysImage)
-    await become(installation, releasedImage)
+    await become(installation, image)
   },
-}
+})
+
+export const upgrades: readonly Shaking[] = [
+  upgradeFrom('upgrade', LATEST_RELEASE.version, latestReleaseImage),
+  upgradeFrom('upgrade-from-0.1', '0.1.0', firstReleaseImage),
+]
 
 export async function become(
   installation: Installation,

@@ -1,0 +1,43 @@
+// From the latest release's chart to today's and back. No pod runs here; the upgrade scenarios in test/kubernetes do it with running nodes.
+
+import assert from 'node:assert/strict'
+import { LATEST_RELEASE } from '../../verify/released/releases.ts'
+import { type Charts, helmVersions } from './charts.ts'
+import { Release } from './release.ts'
+import type { ChartTest } from './run.ts'
+
+const VALUES = { monitoring: { serviceMonitor: { enabled: true } } }
+
+export function upgradeTests(charts: Charts): readonly ChartTest[] {
+  return helmVersions.map((version, index) => ({
+    name: `${version}: an upgrade from ${LATEST_RELEASE.version} closes /metrics, and a downgrade restores the pods`,
+    run: () => upgradesAndDowngrades(charts, new Release(charts, version, `upgraded${index}`)),
+  }))
+}
+
+async function upgradesAndDowngrades(charts: Charts, release: Release): Promise<void> {
+  const { name } = release
+  const released = charts.released(LATEST_RELEASE)
+  const template = () => release.get(`statefulset/${name}`, '{.spec.template}')
+  const scrapeSecret = () =>
+    release.get(`servicemonitor/${name}`, '{.spec.endpoints[0].authorization.credentials.name}')
+  const identity = () =>
+    Promise.all(
+      [`secret/${name}-secrets`, `secret/${name}-authority`, `configmap/${name}-founders`].map(
+        (object) => release.get(object, '{.data}'),
+      ),
+    )
+  await release.helm('install', VALUES, released)
+  await release.untilPods(3)
+  const [firstIdentity, firstTemplate] = [await identity(), await template()]
+
+  await release.helm('upgrade', VALUES)
+  assert.deepEqual(await identity(), firstIdentity)
+  assert.match(await template(), /--set=http\.metrics=rights/)
+  assert.equal(await scrapeSecret(), `${name}-secrets`)
+
+  await release.helm('upgrade', VALUES, released)
+  assert.deepEqual(await identity(), firstIdentity)
+  assert.equal(await template(), firstTemplate)
+  assert.equal(await scrapeSecret(), '')
+}

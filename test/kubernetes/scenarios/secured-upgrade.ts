@@ -1,0 +1,85 @@
+// A secured installation of the latest release is upgraded with its chart and rolled back. The upgrade closes /metrics.
+
+import assert from 'node:assert/strict'
+import { get } from 'node:https'
+import { whyMissing } from '../../../verify/released/checkout.ts'
+import { LATEST_RELEASE } from '../../../verify/released/releases.ts'
+import { chart } from '../../helm/charts.ts'
+import { releasedChart } from '../../helm/released-chart.ts'
+import { imageStore } from '../kubelet/image-store.ts'
+import { Kubelet } from '../kubelet/kubelet.ts'
+import type { Plane } from '../plane/plane.ts'
+import type { Scenario } from '../scenario.ts'
+import { kubeNamespace } from './client-pod.ts'
+import { latestReleaseImage, repository, todaysImage, todaysTag } from './images.ts'
+import { provideMachines } from './needs.ts'
+
+const release = 'chronik'
+const images = [latestReleaseImage, todaysImage]
+const WAIT = ['--wait', '--timeout=600s']
+
+export const securedUpgrade: Scenario = {
+  name: 'secured-upgrade',
+  about: `a secured cluster of ${LATEST_RELEASE.version} is upgraded, which closes /metrics, and rolled back`,
+  plane: { kubelets: true },
+  prepare: async () => whyMissing() ?? provideMachines(images),
+  async run({ plane, say }) {
+    const archives = await Promise.all(images.map(async (image) => (await image()).archive))
+    const store = await imageStore(archives)
+    const kubelets = await Promise.all(
+      plane.machines.map((one) => Kubelet.start(plane, one, store)),
+    )
+    const chronik = (command: string, input = '') =>
+      plane.kubectl(['exec', '-i', `${release}-0`, '--', 'chronik', ...command.split(' ')], input)
+    const install = (from: string, tag: string) => {
+      const values = `image.repository=${repository},image.tag=${tag},resources.requests.cpu=100m`
+      return plane.helm(['upgrade', '--install', release, from, '--set', values, ...WAIT])
+    }
+
+    await install(releasedChart(plane.directory, LATEST_RELEASE), LATEST_RELEASE.version)
+    await chronik('topic create orders --partitions 1')
+    await chronik('produce orders', 'before\n')
+    assert.equal((await scrape(plane)).status, 200)
+    say(`${LATEST_RELEASE.version} runs, and serves /metrics to anyone`)
+
+    await install(chart, todaysTag)
+    await chronik('produce orders', 'upgraded\n')
+    assert.equal((await scrape(plane)).status, 401)
+    const token = await secretOf(plane, 'secrets', 'http-token')
+    const page = await scrape(plane, { authorization: `Bearer ${token}` })
+    assert.equal(page.status, 200)
+    assert.match(page.text, /topic="orders"/)
+    say('upgraded: the probes pass, and /metrics needs the token that the ServiceMonitor sends')
+
+    await plane.helm(['rollback', release, '1', ...WAIT])
+    await chronik('produce orders', 'rolled back\n')
+    assert.equal((await scrape(plane)).status, 200)
+    assert.equal(await chronik('consume orders --until-end'), 'before\nupgraded\nrolled back\n')
+    say('rolled back with all records')
+    await Promise.all(kubelets.map((kubelet) => kubelet.stop()))
+  },
+}
+
+function secretOf(plane: Plane, secret: string, key: string): Promise<string> {
+  const template = `--template={{index .data "${key}" | base64decode}}`
+  return plane.kubectl(['get', 'secret', `${release}-${secret}`, template])
+}
+
+/** As the ServiceMonitor has Prometheus do it: at a pod's address, with the service's name and the chart's CA. */
+async function scrape(
+  plane: Plane,
+  headers: Readonly<Record<string, string>> = {},
+): Promise<{ readonly status: number | undefined; readonly text: string }> {
+  const host = await plane.kubectl(['get', `pod/${release}-0`, '-o', 'jsonpath={.status.podIP}'])
+  const ca = await secretOf(plane, 'certificate', 'ca.crt')
+  const servername = `${release}.${kubeNamespace}.svc.cluster.local`
+  const options = { host, port: 6092, path: '/metrics', ca, servername, headers, agent: false }
+  return new Promise((resolve, reject) => {
+    get({ ...options, signal: AbortSignal.timeout(60_000) }, (response) => {
+      response
+        .setEncoding('utf8')
+        .toArray()
+        .then((pieces) => resolve({ status: response.statusCode, text: pieces.join('') }), reject)
+    }).on('error', reject)
+  })
+}
