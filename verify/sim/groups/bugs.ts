@@ -1,5 +1,6 @@
 // Planted bugs of consumer groups and share groups, at least one for each invariant.
 
+import { PartitionShareSource } from '../../../src/broker/share-source.ts'
 import { ConsumerGroup } from '../../../src/groups/consumer/consumer-group.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
 import { AcknowledgeType } from '../../../src/protocol/messages/share-acknowledge.ts'
@@ -54,6 +55,16 @@ const OF_QUEUES: readonly Bug[] = [
         void original()
         return Promise.resolve(ErrorCode.NONE)
       }),
+  },
+  {
+    name: 'deposed-share-leader-delivers',
+    what: 'R9: a share fetch acquires records without confirming the leadership',
+    nodes: 3,
+    needs: { faults: ['reset'] },
+    plant: () =>
+      replace(PartitionShareSource.prototype, 'confirmLeadership', (self, original) =>
+        self.leaderEpoch === undefined ? original() : Promise.resolve(ErrorCode.NONE),
+      ),
   },
   {
     name: 'release-accepts',

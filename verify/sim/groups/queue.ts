@@ -15,6 +15,7 @@ import type { WorkloadWorld } from '../workload/world.ts'
 import { grow } from './consumers.ts'
 import { checkQueue, type Job, type QueueHistory } from './deliveries.ts'
 import { LOCK_MS, QUEUE, type QueueView, SHARE_GROUP, ShareMember } from './share-member.ts'
+import { StaleLeader } from './stale-leader.ts'
 
 const DEAD_LETTERS = { topic: 'dlq.jobs', partition: 0 }
 const PARTITIONS_MAX = 2
@@ -24,6 +25,7 @@ const GROUP_RESOURCE = 32
 export class QueueWorkload implements Workload, QueueView {
   readonly topics: Workload['topics']
   readonly history: QueueHistory
+  readonly staleLeader: StaleLeader
   readonly #world: WorkloadWorld
   readonly #chance: Prng
   #partitions: number
@@ -48,6 +50,7 @@ export class QueueWorkload implements Workload, QueueView {
       ...{ settings, jobs: [], deliveries: [], deadLetters: new Set() },
       ...{ lostFetches: zeros(), trimmedBelow: zeros() },
     }
+    this.staleLeader = new StaleLeader(world, this.history)
     const policy = settings.isCompacted ? { 'cleanup.policy': 'compact' } : {}
     this.topics = [
       {
@@ -91,6 +94,10 @@ export class QueueWorkload implements Workload, QueueView {
       world.spawn('transactor', (client) => this.#transact(client)),
       trims && world.spawn('trimmer', (client) => this.#trim(client)),
     ])
+  }
+
+  disturb(): void {
+    this.staleLeader.arm()
   }
 
   async finish(): Promise<void> {

@@ -2,11 +2,13 @@
 // on one coordinator.
 
 import type { SeedOptions, SeedResult } from '../summary.ts'
+import { planWorkload, type WorkloadNeeds } from '../workload/plan.ts'
 import { runWorkload, type Workload } from '../workload/run.ts'
 import { ConsumerWorkload } from './consumers.ts'
 import { HEARTBEAT_MS, SESSION_MS } from './member.ts'
 import { QueueWorkload } from './queue.ts'
 import { LOCK_MS } from './share-member.ts'
+import { withStaleLeader } from './stale-leader.ts'
 
 export type GroupKind = 'consumer' | 'share'
 
@@ -31,6 +33,7 @@ const KINDS = {
         'confirmed rejects',
       ],
       ...['renewals', 'refused acknowledgements', 'dead letters', 'aborted transactions'],
+      'fetches from a deposed leader',
     ],
   },
 } as const
@@ -44,9 +47,8 @@ export function runGroupSeed(options: SeedOptions): Promise<SeedResult> {
     ]),
   )
   const assignmentMs = String(options.seed % 3 === 0 ? 0 : 150)
-  return runWorkload(options, {
+  const needs: WorkloadNeeds = {
     moments: kinds.flatMap(({ moments }) => moments),
-    counters: kinds.flatMap(({ counters }) => counters),
     configs: {
       ...Object.fromEntries(timers),
       'group.consumer.assignment.interval.ms': assignmentMs,
@@ -59,6 +61,16 @@ export function runGroupSeed(options: SeedOptions): Promise<SeedResult> {
       'share.coordinator.cold.partition.snapshot.interval.ms': '1000',
       'transaction.state.log.num.partitions': '1',
       'transaction.abort.timed.out.transaction.cleanup.interval.ms': '200',
+    },
+  }
+  return runWorkload(options, {
+    ...needs,
+    counters: kinds.flatMap(({ counters }) => counters),
+    plan(chance) {
+      const plan = planWorkload(chance, options, needs)
+      return kinds.includes(KINDS.share)
+        ? withStaleLeader(plan, chance.split('stale leader'))
+        : plan
     },
     create: (world) => together(kinds.map((kind) => new kind.Workload(world))),
   })
@@ -75,6 +87,9 @@ function together(workloads: readonly Workload[]): Workload {
     topics: workloads.flatMap(({ topics }) => topics),
     start() {
       for (const workload of workloads) workload.start()
+    },
+    disturb() {
+      for (const workload of workloads) workload.disturb?.()
     },
     async finish() {
       for (const workload of workloads) await workload.finish()

@@ -1,5 +1,6 @@
 // A member of a share group: heartbeats, and one share session with each leader. It accepts, releases, rejects, renews and forgets records.
 
+import type { RequestLane } from '../../../src/client/cluster.ts'
 import { ErrorCode, errorName, isRetriable } from '../../../src/protocol/error-codes.ts'
 import type { ResponseOf } from '../../../src/protocol/message.ts'
 import {
@@ -11,6 +12,7 @@ import { shareGroupHeartbeat } from '../../../src/protocol/messages/share-group-
 import type { Client, Reply } from '../workload/client.ts'
 import { parseBatches } from '../workload/reading.ts'
 import type { Delivery, QueueHistory, Verdict } from './deliveries.ts'
+import type { StaleLeader } from './stale-leader.ts'
 
 export const SHARE_GROUP = 'workers'
 export const QUEUE = 'jobs'
@@ -18,6 +20,7 @@ export const LOCK_MS = 1_000
 
 export interface QueueView {
   readonly history: QueueHistory
+  readonly staleLeader: Pick<StaleLeader, 'strike'>
   /** See `Delivery.memory`. */
   memoryOf(topicId: string, partition: number): string
   /** A request failed, after which a leader may have reloaded its state. */
@@ -46,6 +49,8 @@ const TYPES = {
   release: AcknowledgeType.RELEASE,
   reject: AcknowledgeType.REJECT,
 }
+/** The first fetches from a stale leader may get records that nobody has finished. */
+const STALE_FETCHES = 6
 const errorOf = ({ errorCode }: { readonly errorCode: number }): number => errorCode
 
 export class ShareMember {
@@ -53,6 +58,8 @@ export class ShareMember {
   readonly #view: QueueView
   readonly #identity: { readonly groupId: string; readonly memberId: string }
   readonly #sessions = new Map<number, Session>()
+  /** A session ends with its connection, so other requests that time out must not share it. */
+  readonly #lane: RequestLane
   #topicId = ''
   #assigned: readonly number[] = []
   #epoch = 0
@@ -63,6 +70,7 @@ export class ShareMember {
   constructor(client: Client, view: QueueView) {
     this.#client = client
     this.#view = view
+    this.#lane = client.cluster.openLane()
     this.#identity = { groupId: SHARE_GROUP, memberId: client.name }
   }
 
@@ -116,6 +124,7 @@ export class ShareMember {
         const session = this.#sessions.get(nodeId) ?? { nodeId, epoch: 0, partitions: [], held: [] }
         this.#sessions.set(nodeId, session)
         await this.#fetch(session, partitions)
+        await this.#fetchFromStaleLeader(session)
       }
       await client.sleep(client.chance.between(10, 80))
       if (client.misbehaves(0.005)) client.world.crash(client.name)
@@ -132,6 +141,18 @@ export class ShareMember {
     this.#isLeaving = true
   }
 
+  async #fetchFromStaleLeader(session: Session): Promise<void> {
+    const held = session.held.flatMap(({ delivery }) => delivery ?? [])
+    const resumed = this.#view.staleLeader.strike(session.nodeId, held)
+    if (resumed === undefined) return
+    await resumed
+    for (let i = 0; i < STALE_FETCHES && this.#sessions.get(session.nodeId) === session; i++) {
+      // Acknowledgements would confirm the leadership in place of the read barrier.
+      session.held = []
+      await this.#fetch(session, session.partitions)
+    }
+  }
+
   async #fetch(session: Session, wanted: readonly number[]): Promise<void> {
     const { chance, world } = this.#client
     const { lostFetches } = this.#view.history
@@ -144,12 +165,11 @@ export class ShareMember {
     session.partitions = named
     for (const partition of named) lostFetches[partition]! += 1
     const reply = await this.#client.call(shareFetch, {
-      ...{
-        to: session.nodeId,
-        version: 2,
-        errorOf,
-        moment: held.length > 0 ? 'acknowledge' : 'acquire',
-      },
+      to: session.nodeId,
+      version: 2,
+      errorOf,
+      lane: this.#lane,
+      moment: held.length > 0 ? 'acknowledge' : 'acquire',
       body: {
         ...{ ...this.#identity, shareSessionEpoch: session.epoch, maxWaitMs: chance.pick([0, 60]) },
         ...{ minBytes: 1, maxRecords: chance.pick([1, 4, 50]), batchSize: chance.pick([1, 50]) },
@@ -237,6 +257,7 @@ export class ShareMember {
     const topics = partitions.length === 0 ? [] : [{ topicId: this.#topicId, partitions }]
     const reply = await this.#client.call(shareAcknowledge, {
       ...{ to: session.nodeId, version: 2, errorOf, moment: 'acknowledge' },
+      lane: this.#lane,
       body: { ...this.#identity, ...request, topics },
     })
     return this.#advance(session, reply)
