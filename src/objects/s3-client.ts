@@ -44,6 +44,8 @@ export interface S3Request {
 export type S3Env = Pick<Env, 'clock' | 'timers' | 'random' | 'outgoingHttp'>
 
 const PAUSE_MS = 15_000
+/** No upload is given more time than its bytes take at 256 kbit/s. */
+const UPLOAD_BYTES_PER_MS_MIN = 32
 const ERROR_BYTES_MAX = 64 * 1024
 const TRIES_MAX = 8
 /** An answer tells its time in whole seconds, and takes a while to come. */
@@ -70,6 +72,11 @@ export class S3Client {
   readonly #origin: string
   /** What the clock of the store is ahead of ours, where that matters. */
   #skewMs = 0
+  /**
+   * How long the store may seem silent during an upload. Socket buffers and proxies hide the progress of megabytes, so this doubles
+   * whenever an upload times out, until a large one is quick again.
+   */
+  #uploadPauseMs = PAUSE_MS
 
   constructor(options: S3Options, keys: KeySource, env: S3Env) {
     this.options = options
@@ -129,6 +136,9 @@ export class S3Client {
       payload: typeof body === 'object' ? UNSIGNED_PAYLOAD : sha256(body ?? ''),
     }
     const asks = typeof body === 'object' && body.bytes >= ASKED_BYTES_MIN
+    const uploadMs = typeof body === 'object' ? Math.floor(body.bytes / UPLOAD_BYTES_PER_MS_MIN) : 0
+    const timeoutMs = request.pauseMs ?? Math.min(this.#uploadPauseMs, PAUSE_MS + uploadMs)
+    const startMs = this.#env.clock.monotonicMs()
     try {
       const answer = await this.#env.outgoingHttp.send({
         url: `${this.#origin}${target.path}${target.query === '' ? '' : `?${target.query}`}`,
@@ -138,17 +148,24 @@ export class S3Client {
           ...(asks ? { expect: '100-continue' } : {}),
         },
         ...(body === undefined ? {} : { body }),
-        ...{ timeoutMs: request.pauseMs ?? PAUSE_MS, timesPauses: true, keepsConnection: true },
+        timeoutMs,
+        timesPauses: true,
+        keepsConnection: true,
         usesProxy,
         bytesMax: Math.max(request.bytesMax ?? 0, ERROR_BYTES_MAX),
         ...(authorities === undefined ? {} : { authorities }),
         ...(range && { rangeOfWhole: range }),
       })
+      const isQuick = this.#env.clock.monotonicMs() - startMs < PAUSE_MS / 2
+      if (asks && isQuick && answer.status < 300) this.#uploadPauseMs = PAUSE_MS
       if (range !== undefined && isWholeObject(answer) && answer.body.length > 0)
         this.hasIgnoredRange = true
       return (await this.#refusalOf(answer, request)) ?? answer
     } catch (error) {
       if (!(error instanceof NetError)) throw error
+      if (uploadMs > 0 && error.code === 'ETIMEDOUT') {
+        this.#uploadPauseMs = Math.max(this.#uploadPauseMs, 2 * timeoutMs)
+      }
       return refusalOfNetwork(error, doing, this.options)
     }
   }

@@ -9,6 +9,7 @@ import { completionOf, elementOf, isDocument, type S3Part } from './s3-xml.ts'
 
 /** Some stores copy all parts before they answer. */
 const COMPLETION_PAUSE_MS = 60_000
+const COPIED_BYTES_PER_MS_MIN = 5_000
 
 /** The object becomes visible only when the upload is completed. The caller confirms that it exists. */
 export async function putInParts(client: S3Client, name: string, body: ObjectBody): Promise<void> {
@@ -59,7 +60,11 @@ async function complete(
   const { name, bytes, uploadId, parts } = upload
   const doing = `write ${name}`
   const outcome = await client.trySend({
-    ...{ doing, method: 'POST', name, query: { uploadId }, pauseMs: COMPLETION_PAUSE_MS },
+    doing,
+    method: 'POST',
+    name,
+    query: { uploadId },
+    pauseMs: COMPLETION_PAUSE_MS + Math.floor(bytes / COPIED_BYTES_PER_MS_MIN),
     body: completionOf(parts),
     result: 'CompleteMultipartUploadResult',
   })

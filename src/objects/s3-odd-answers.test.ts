@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { OutgoingAnswer } from '../env/outgoing-http.ts'
+import { NetError } from '../env/network.ts'
+import type { OutgoingAnswer, OutgoingHttp } from '../env/outgoing-http.ts'
 import { Simulation } from '../env/sim/simulation.ts'
 import { failsAs, testBytes } from './contract/object-store-contract.ts'
 import { objectBody } from './object-body.ts'
@@ -154,3 +155,25 @@ test('occasional odd responses are retried', () =>
       assert.equal((await store.list('')).objects.length, i + 1)
     }
   }))
+
+test('uploads whose progress a proxy hides get more time after each timeout', async () => {
+  const simulation = new Simulation(1)
+  const env = simulation.host('node').boot()
+  let timeouts = 0
+  const send: OutgoingHttp['send'] = (request) => {
+    const isLate = request.method === 'PUT' && request.timeoutMs < 40_000
+    if (!isLate) {
+      return new Promise((resolve) => {
+        env.timers.after(40_000, () => resolve(env.outgoingHttp.send(request)))
+      })
+    }
+    timeouts += 1
+    return Promise.reject(new NetError('ETIMEDOUT', 'no response'))
+  }
+  const store = new SimS3(simulation).storeOf({ ...env, outgoingHttp: { send } })
+  for (const name of ['a', 'b']) {
+    const put = store.put(name, objectBody(new Uint8Array(2_000_000)))
+    await simulation.settle(put, { withinMs: 600_000 })
+  }
+  assert.equal(timeouts, 2)
+})

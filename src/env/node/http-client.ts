@@ -12,6 +12,7 @@ export interface HttpCall {
   /** Sent as JSON. */
   readonly body?: unknown
   readonly headers?: Readonly<Record<string, string>>
+  /** How long the node may be silent: a large response takes as long as it needs. */
   readonly timeoutMs: number
   /** Absent: it is sent as it is. */
   readonly tls?: ConnectTls | undefined
@@ -42,6 +43,7 @@ export async function callHttp(address: NetAddress, call: HttpCall): Promise<Htt
     },
     body,
     timeoutMs: call.timeoutMs,
+    timesPauses: true,
     bytesMax: ANSWER_BYTES_MAX,
   })
   return { status, body: new TextDecoder('utf-8', { ignoreBOM: true }).decode(answered) }
