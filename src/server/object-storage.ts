@@ -51,6 +51,8 @@ export class ObjectStorage {
   readonly #lists: TierLists
   readonly #fence: BucketFence
   readonly #reading: TierReading
+  /** Undefined until the broker is served. */
+  #copying: Copying | undefined
 
   constructor(options: ObjectStorageOptions) {
     const { env, dataDir, controller, metrics, closing, bounds = {} } = options
@@ -91,6 +93,7 @@ export class ObjectStorage {
       topic: () => this.#topicName(tieredPartitionOf(log.id).topicId),
       state: () => this.#tiers.stateOf(log.id),
       epochs: () => log.epochs,
+      onDamaged: () => this.#copying?.repair(log.id),
     })
   }
 
@@ -108,6 +111,7 @@ export class ObjectStorage {
       isBusy: () => broker.isBusy,
     })
     closing.add('copying to the object store', () => copying.close())
+    this.#copying = copying
     copying.start()
     void this.#tryStore()
     const cleaner = new TierCleaner({
@@ -121,6 +125,8 @@ export class ObjectStorage {
     cleaner.start()
     return new TierAdmin({
       ...{ store: this.#store, metadata: this.#metadata(), cleaner, fence: this.#fence },
+      env,
+      repair: (log) => copying.repair(log),
       topicName: (topicId) => this.#topicName(topicId),
     })
   }

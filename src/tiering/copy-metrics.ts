@@ -20,6 +20,7 @@ export class CopyMetrics {
   readonly copiedSegments: Counter
   readonly failures: Counter
   readonly deletedObjects: Counter
+  readonly repairedObjects: Counter
 
   constructor(metrics: Metrics, readings: CopyReadings) {
     this.copiedBytes = metrics.counter({
@@ -37,6 +38,10 @@ export class CopyMetrics {
     this.deletedObjects = metrics.counter({
       name: 'chronik_remote_delete_objects_total',
       help: 'Expired or replaced objects that this node deleted from the bucket',
+    })
+    this.repairedObjects = metrics.counter({
+      name: 'chronik_remote_repaired_objects_total',
+      help: 'Objects that were missing or damaged in the bucket, and that this node uploaded again from its disk',
     })
     const lag = (name: string, help: string, value: (lag: CopyLag) => number): void => {
       metrics.readEach('gauge', { name, help, labels: ['topic'] }, () =>

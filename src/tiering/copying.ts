@@ -13,6 +13,7 @@ import { CopyPace } from './copy-pace.ts'
 import { type CopiedLog, CopyingOver, TierWriter, type TierWriterOptions } from './copy-tier.ts'
 import { Disposal } from './disposal.ts'
 import { LogChanged } from './segment-body.ts'
+import { SegmentRepair } from './segment-repair.ts'
 import type { LogTransactions } from './segment-upload.ts'
 import { pauseMs, StoreOutage } from './store-outage.ts'
 import type { TierLimits } from './tier-limits.ts'
@@ -68,6 +69,7 @@ export class Copying {
   readonly #pace: TierPace
   readonly #budget: CopyPace
   readonly #disposal: Disposal
+  readonly #repair: SegmentRepair
   readonly #outage: StoreOutage
   readonly #metrics: CopyMetrics
   readonly #quietLog: QuietLog
@@ -94,6 +96,16 @@ export class Copying {
       lags: () => this.#lags(),
       stalledMs: () => (this.#isBehind() ? env.clock.monotonicMs() - this.#workedMs : 0),
     })
+    this.#repair = new SegmentRepair({
+      env,
+      store,
+      lists,
+      register,
+      replicaOf: (id) =>
+        [...options.partitions()].find(({ log, copies }) => copies && log.id === id),
+      pace: (bytes) => this.#budget.take(bytes),
+      onRepaired: () => this.#metrics.repairedObjects.add(),
+    })
     this.#disposal = new Disposal({
       env,
       store,
@@ -113,6 +125,11 @@ export class Copying {
     this.#lookLater(0)
   }
 
+  /** Objects of the partition may be missing: this node uploads those again that it has on disk, whether it leads or not. */
+  repair(log: LogId): void {
+    this.#repair.request(log)
+  }
+
   /** Resolves when nothing is under way, or soon: what a store takes long for ends by itself, without effect. */
   async close(): Promise<void> {
     this.#isClosed = true
@@ -120,6 +137,7 @@ export class Copying {
     this.#storeTimer?.cancel()
     this.#queue.clear()
     for (const { writer } of this.#led.values()) writer.stop()
+    this.#repair.close()
     this.#budget.close()
     const { promise: late, resolve } = Promise.withResolvers<void>()
     const timer = this.#options.env.timers.after(CLOSE_MS, resolve)

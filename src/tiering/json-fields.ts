@@ -31,6 +31,13 @@ export class JsonFields {
     return this.#wrong(name, `a whole number from ${min} on`)
   }
 
+  /** Of any size, so perhaps rounded. */
+  integer(name: string): number {
+    const value = this.#fields.get(name)
+    if (typeof value === 'number' && Number.isInteger(value)) return value
+    return this.#wrong(name, 'an integer')
+  }
+
   object(name: string): JsonFields {
     return new JsonFields(this.#fields.get(name), this.#path(name))
   }

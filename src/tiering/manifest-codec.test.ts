@@ -122,3 +122,10 @@ test('what no partition can have is not written', () => {
   ]
   for (const [manifest, why] of impossible) assert.throws(() => encodeManifest(manifest), why)
 })
+
+test('a negative first timestamp, which earlier versions wrote, is read as none', () => {
+  for (const firstTimestampMs of [-5, -(2 ** 63)]) {
+    const written = tieredManifest([{ ...tieredSegment(0, 10), firstTimestampMs }])
+    assert.equal(decodeManifest(encodeManifest(written), NAME).segments[0]?.firstTimestampMs, -1)
+  }
+})

@@ -125,7 +125,8 @@ const readSegment = (folder: string, fields: JsonFields): TieredSegment => ({
   to: asOffset(fields.whole('to')),
   bytes: fields.whole('bytes', 1),
   maxTimestampMs: fields.whole('maxTimestampMs', -1),
-  firstTimestampMs: fields.whole('firstTimestampMs', -1),
+  // Earlier versions wrote any negative timestamp that a linked batch had.
+  firstTimestampMs: Math.max(-1, fields.integer('firstTimestampMs')),
   records: objectName(folder, fields.text('records')),
   extras: objectName(folder, fields.text('extras')),
   ...(fields.has('aborted') ? { aborted: readAborted(fields.object('aborted')) } : {}),

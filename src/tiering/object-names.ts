@@ -1,5 +1,5 @@
 // How objects of a partition are called, below the folder of its cluster. Each has a name of its own, with the epoch of the leader that
-// wrote it and a random id: nothing is ever written twice, so a late write of an older leader can't replace what another one made.
+// wrote it and a random id: no name is ever used for other records, so a late write of an older leader can't replace another one's.
 
 import type { LeaderEpoch, LogId, Offset } from '../base/brand.ts'
 import type { Random } from '../env/env.ts'

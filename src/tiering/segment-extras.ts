@@ -28,7 +28,8 @@ export interface SegmentExtras {
 /** Readers fetch some MB at once: a closer index would only be more to fetch. */
 export const INDEX_INTERVAL_BYTES = 64 * 1024
 
-export function encodeExtras(extras: SegmentExtras): Uint8Array {
+/** `bytesMin`: the line of JSON is padded with spaces to reach this size, which a manifest has recorded for the object. */
+export function encodeExtras(extras: SegmentExtras, bytesMin = 0): Uint8Array {
   const { offsetIndex, timeIndex, producers, abortedIndex } = extras
   const parts: { readonly name: string; readonly at?: Position; readonly content: Uint8Array }[] = [
     { name: 'index', content: offsetIndex },
@@ -44,7 +45,8 @@ export function encodeExtras(extras: SegmentExtras): Uint8Array {
     bytes: content.length,
     crc32c: crc32cHex(content),
   }))
-  const head = `${JSON.stringify({ ...EXTRAS, parts: said })}\n`
+  const partsBytes = parts.reduce((sum, { content }) => sum + content.length, 0)
+  const head = `${JSON.stringify({ ...EXTRAS, parts: said }).padEnd(bytesMin - partsBytes - 1)}\n`
   return Buffer.concat([Buffer.from(head), ...parts.map(({ content }) => content)])
 }
 

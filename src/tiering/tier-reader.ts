@@ -51,6 +51,8 @@ export interface TieredLog {
   readonly state: () => TierState | undefined
   /** Of the log, from its start on. */
   readonly epochs: () => EpochTable
+  /** An object is missing or damaged whose records are still on this disk. */
+  readonly onDamaged?: () => void
 }
 
 /** The segment that a read has reached, for the log line if it fails. */
@@ -84,13 +86,14 @@ export class TierReader implements OlderRecords {
   async verifiedUpTo(from: Offset, to: Offset): Promise<Offset> {
     const { state } = this
     if (state === undefined || this.#shared.isFenced()) return from
-    const { upTo, failure } = await verifyRange(this.#shared, state, { from, to })
+    const { upTo, failure, isDamaged } = await verifyRange(this.#shared, state, { from, to })
     // Another leader's manifest may list other objects for these offsets.
     if (this.state?.epoch !== state.epoch || this.#shared.isFenced()) return from
     if (failure !== undefined && this.state === state) {
       const message = 'local segments are kept: their copy in the object store cannot be verified'
       this.#shared.log.warn(message, { ...this.#names, offset: upTo, error: failure })
     }
+    if (isDamaged === true) this.#log.onDamaged?.()
     return upTo
   }
 

@@ -17,6 +17,8 @@ export interface VerifiedRange {
   readonly upTo: Offset
   /** Why it is not the whole range. */
   readonly failure: string | undefined
+  /** The store has said that an object is missing or wrong, unlike a store that does not respond. */
+  readonly isDamaged?: boolean
 }
 
 interface Bucket {
@@ -48,7 +50,7 @@ export async function verifyRange(
     }
   } catch (error) {
     if (!(error instanceof ObjectStoreError)) throw error
-    return { upTo, failure: error.message }
+    return { upTo, failure: error.message, isDamaged: error.code === 'corrupt' }
   }
   return { upTo, failure: upTo < to ? `${state.manifest} does not list offset ${upTo}` : undefined }
 }

@@ -78,8 +78,9 @@ function check(world: () => AdminWorld): Command {
       requireNotFenced(fence)
       if (damaged.length === 0) return
       throw new Failure(
-        `${plural(damaged.length, 'object')} missing or damaged: restore the objects in the bucket, ` +
-          'or delete the affected records (see "chronik topic trim --help")',
+        `${plural(damaged.length, 'object')} missing or damaged. A replica that still has the records on disk uploads them again ` +
+          'before it deletes them. Otherwise, restore the objects in the bucket, or delete the affected records ' +
+          '(see "chronik topic trim --help")',
       )
     })
 }

@@ -25,7 +25,8 @@ export const tierOperations = {
     subject: 'Cluster',
     summary: 'Checks tiered storage for missing, damaged and orphaned objects',
     details:
-      'Each request checks the tiered storage of a few partitions. Orphaned objects are left by interrupted uploads and ' +
+      'Each request checks the tiered storage of a few partitions; while that takes longer than a few seconds, the response ' +
+      'has only a `next` value to continue with. Orphaned objects are left by interrupted uploads and ' +
       'deleted topics; nodes delete them automatically after a day.',
     body: z.strictObject({
       remove: about('Whether orphaned objects are deleted.', z._default(z.boolean(), false)),
