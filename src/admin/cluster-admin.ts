@@ -46,6 +46,8 @@ export interface MetadataCopy {
   /** Snapshots (`controller/metadata-snapshot.ts`), which are made when they are asked for. */
   readonly open: () => Uint8Array
   readonly secret: (() => Uint8Array) | undefined
+  /** Topic ids (`deleted-topics.ts`). */
+  readonly deletedTopics: readonly string[]
 }
 
 export interface ClusterOverview {

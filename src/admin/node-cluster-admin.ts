@@ -37,6 +37,7 @@ import { machineNameOf } from '../controller/placement.ts'
 import { membershipOf, nodeIdsOf } from '../controller/reassignment/membership.ts'
 import type { Timers } from '../env/env.ts'
 import { Turns } from '../env/turns.ts'
+import { DeletedTopics } from './deleted-topics.ts'
 import type { ScalingAdmin } from './scaling/scaling-admin.ts'
 import { upgradeCluster } from './upgrade.ts'
 
@@ -76,10 +77,12 @@ export interface ClusterAdminParts {
 export class NodeClusterAdmin implements ClusterAdmin {
   readonly scaling: ScalingAdmin
   readonly #parts: ClusterAdminParts
+  readonly #deletedTopics: DeletedTopics
 
   constructor(parts: ClusterAdminParts) {
     this.scaling = parts.scaling
     this.#parts = parts
+    this.#deletedTopics = new DeletedTopics(parts.metadata)
   }
 
   view(): AdminView {
@@ -222,7 +225,8 @@ export class NodeClusterAdmin implements ClusterAdmin {
     const { clusterId, offset } = image
     const open = (): Uint8Array => encodeMetadataSnapshot(backupImage(image), 'open')
     const secret = secrets ? (): Uint8Array => encodeMetadataSnapshot(image, 'secret') : undefined
-    return { ok: true, value: { clusterId, offset, open, secret } }
+    const deletedTopics = this.#deletedTopics.ids
+    return { ok: true, value: { clusterId, offset, open, secret, deletedTopics } }
   }
 
   async #setDraining(nodeId: number, draining: boolean): Promise<AdminResult<DrainAccepted>> {

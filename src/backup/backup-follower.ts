@@ -1,12 +1,12 @@
 // Reads all partitions of a cluster for a backup.
 
-import { ClientError } from '../client/client-error.ts'
 import { placeKey } from '../client/fetch-session.ts'
-import type { Logger } from '../env/env.ts'
+import type { Clock, Logger } from '../env/env.ts'
+import type { BackupProblem } from './backup-problems.ts'
 import type { TakenPiece } from './chunk-draft.ts'
 import { ClusterFollower } from './cluster-follower.ts'
 import { FollowedPartition } from './followed-partition.ts'
-import type { ReaderHost } from './node-reader.ts'
+import { type ReaderHost, UnreadablePartition } from './node-reader.ts'
 import type { Positions } from './positions.ts'
 
 /**
@@ -19,6 +19,9 @@ const LIMITS = {
   fetchBytesMax: 8 * 1024 * 1024,
   partitionBytesMax: 2 * 1024 * 1024,
 }
+
+/** A partition that was not fetched for so long is reported. */
+const STALE_MS = 60_000
 
 interface FollowedTopic {
   readonly name: string
@@ -37,9 +40,15 @@ interface BackupFollowerOptions extends Pick<
 export class BackupFollower {
   readonly #follower: ClusterFollower<FollowedPartition>
   readonly #log: Logger
+  readonly #clock: Clock
+  /** Monotonic: since when each partition is followed. */
+  readonly #addedMs = new WeakMap<FollowedPartition, number>()
+  /** Monotonic: when the cluster last denied access to each topic. */
+  readonly #deniedMs = new Map<string, number>()
 
   constructor(options: BackupFollowerOptions) {
     this.#log = options.log
+    this.#clock = options.cluster.env.clock
     this.#follower = new ClusterFollower<FollowedPartition>({
       ...options,
       job: 'backup',
@@ -53,9 +62,11 @@ export class BackupFollower {
         if (!partition.goOnAt(logStart)) this.#copyAgain(partition, logStart)
         return true
       },
-      unauthorized: (topic) => {
-        const message = `the backup is not authorized to read topic ${topic}: give its user the Read ACL on all topics`
-        options.failed(new ClientError('refused', message))
+      unauthorized: (topic) => void this.#deniedMs.set(topic, this.#clock.monotonicMs()),
+      failed: (error) => {
+        if (!(error instanceof UnreadablePartition)) return options.failed(error)
+        const partition = this.#follower.partitions.get(placeKey(error.partition))
+        if (partition !== undefined) partition.waitingFor = error.message
       },
     })
   }
@@ -70,10 +81,15 @@ export class BackupFollower {
       for (let partition = 0; partition < partitions; partition++) {
         const of = { topic, topicId, partition }
         if (unwanted.delete(placeKey(of))) continue
-        this.#follower.add(new FollowedPartition(of, positions.of(topicId, partition), sinceMs))
+        const added = new FollowedPartition(of, positions.of(topicId, partition), sinceMs)
+        this.#addedMs.set(added, this.#clock.monotonicMs())
+        this.#follower.add(added)
       }
     }
-    for (const partition of unwanted.values()) this.#follower.remove(partition)
+    for (const partition of unwanted.values()) {
+      this.#follower.remove(partition)
+      this.#deniedMs.delete(partition.topic)
+    }
   }
 
   /** Everything that was acknowledged before this time (monotonic) was taken; infinite without partitions. */
@@ -84,12 +100,39 @@ export class BackupFollower {
     return upToMs
   }
 
+  /** As `upToMs`, without the partitions that have a lasting problem. */
+  get readableUpToMs(): number {
+    let upToMs = Infinity
+    for (const partition of this.#follower.partitions.values()) {
+      if (this.#refusalOf(partition) === undefined) upToMs = Math.min(upToMs, partition.upToMs)
+    }
+    return upToMs
+  }
+
+  /** One for each partition that is not being read. */
+  get problems(): readonly BackupProblem[] {
+    const nowMs = this.#clock.monotonicMs()
+    return [...this.#follower.partitions.values()].flatMap((partition): BackupProblem[] => {
+      const refusal = this.#refusalOf(partition)
+      if (refusal !== undefined) return [{ text: refusal, isLasting: true }]
+      const staleMs = nowMs - (partition.fetchedMs ?? this.#addedMs.get(partition)!)
+      if (staleMs < STALE_MS) return []
+      const text = `partition ${partition.name} has not been read for ${Math.round(staleMs / 1000)} s`
+      return [{ text, isLasting: false }]
+    })
+  }
+
   get size(): number {
     return this.#follower.partitions.size
   }
 
   close(): void {
     this.#follower.close()
+  }
+
+  #refusalOf({ topic, fetchedMs = -Infinity, waitingFor }: FollowedPartition): string | undefined {
+    if ((this.#deniedMs.get(topic) ?? -Infinity) <= fetchedMs) return waitingFor
+    return `the backup is not authorized to read topic ${topic}: give its user the Read ACL on all topics`
   }
 
   #copyAgain(partition: FollowedPartition, logStart: number): void {

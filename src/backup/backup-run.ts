@@ -2,6 +2,7 @@
 
 import type { Metrics } from '../base/metrics/registry.ts'
 import { backupCounts } from './backup-counts.ts'
+import type { BackupProblem } from './backup-problems.ts'
 import { type BaseOptions, BaseRun } from './base-run.ts'
 import { conditionOf, listBases } from './bases.ts'
 import { beganMsOf, newBase } from './names.ts'
@@ -48,12 +49,20 @@ export class BackupRun {
     this.#persisting = new Persisting(env, () => counts.storeFailures.add())
     const behind = {
       name: 'chronik_backup_behind_seconds',
-      help: 'Backup lag: every record acknowledged longer ago is in the backup. Absent until the first copy is complete',
+      help:
+        'Backup lag: every record acknowledged longer ago is in the backup. ' +
+        'Also rises while committed offsets cannot be read. Absent until the first copy is complete',
     }
     metrics.read('gauge', behind, () => {
       const { upToMs } = this
-      return upToMs < 0 ? undefined : Math.max(0, env.clock.nowMs() - upToMs) / 1000
+      const offsetsMs = this.#bases[0]?.offsetsFailingMs ?? 0
+      return upToMs < 0 ? undefined : Math.max(offsetsMs, env.clock.nowMs() - upToMs) / 1000
     })
+    const problems = {
+      name: 'chronik_backup_problems',
+      help: 'Partitions, groups and metadata that the backup cannot read at the moment; the process names them once a minute',
+    }
+    metrics.read('gauge', problems, () => this.problems.length)
     const followed = {
       name: 'chronik_backup_partitions',
       help: 'Partitions that are being backed up',
@@ -71,17 +80,33 @@ export class BackupRun {
     return Math.max(-1, ...this.#bases.map(({ upToMs }) => upToMs))
   }
 
-  /** Until everything is in the store that was acknowledged before, or `end` is called. */
+  /** What the copy that a restore would use is not getting at the moment. */
+  get problems(): readonly BackupProblem[] {
+    return this.#bases[0]?.problems ?? []
+  }
+
+  /** Until everything is in the store that was acknowledged before, or `end` is called. Throws BackupIncomplete. */
   async once(): Promise<void> {
-    const { env, store, name, isNewBase } = this.#options
+    const { env, store, name } = this.#options
     const startedMs = env.clock.nowMs()
     // Where the store can't be used from the start, a person must know.
     const bases = await listBases(store, name)
-    const latest = isNewBase ? undefined : bases.at(-1)
+    const latest = await this.#persisting.persist(() => this.#toContinue(bases.at(-1)))
     const { base } = await this.#open(latest, { fetchTimeoutMs: FETCH_TIMEOUT_MS })
     this.#bases = [base]
     if (!this.#isEnding) await base.run(startedMs)
-    if (latest === undefined && !this.#isEnding) await this.#deleteOld()
+    // Also without a new base: the run that made it may have been interrupted before it had deleted the old ones.
+    if (!this.#isEnding) await this.#deleteOld()
+  }
+
+  /** The base that a single run adds to; undefined: a new one is due. */
+  async #toContinue(newest: string | undefined): Promise<string | undefined> {
+    if (newest === undefined) return undefined
+    const { env, store, isNewBase, renewMs } = this.#options
+    const nowMs = env.clock.nowMs()
+    const isDue = isNewBase || nowMs - (beganMsOf(newest) ?? nowMs) >= renewMs
+    // Otherwise a job whose time limit is shorter than a full copy takes would never complete one.
+    return !isDue || (await conditionOf(store, newest)) === 'begun' ? newest : undefined
   }
 
   /** Until `end` is called. */
@@ -92,6 +117,9 @@ export class BackupRun {
     let begun = known.next
     let current = await this.#start(known.current)
     let isDue = begun !== undefined || (this.#options.isNewBase && known.current !== undefined)
+    // An earlier process may have been interrupted before it had deleted the old bases.
+    if (!isDue && bases.length > (this.#options.keep ?? Infinity))
+      await this.#deleteOldOnceCaughtUp(current)
     for (;;) {
       isDue ||= await this.#untilDue(current)
       if (!isDue || this.#isEnding || current.isOver) return current.over
@@ -110,9 +138,7 @@ export class BackupRun {
       current = next
       this.#bases = [next.base]
       isDue = false
-      // The old base may have read further than the new one, which would then not replace it.
-      await next.base.complete(this.#options.env.clock.nowMs())
-      if (!next.isOver) await this.#deleteOld()
+      await this.#deleteOldOnceCaughtUp(next)
     }
   }
 
@@ -193,9 +219,21 @@ export class BackupRun {
     }
   }
 
+  /** An old base may have read further than the new one, which would then not replace it. */
+  async #deleteOldOnceCaughtUp(running: Running): Promise<void> {
+    await running.base.complete(this.#options.env.clock.nowMs())
+    if (!running.isOver) await this.#deleteOld()
+  }
+
   async #deleteOld(): Promise<void> {
     const { store, name, keep, env } = this.#options
     if (keep === undefined) return
+    const lacking = this.problems.find(({ isLasting }) => isLasting)
+    if (lacking !== undefined) {
+      const message =
+        'old copies of the backup are kept despite --keep, because the newest one is incomplete'
+      return env.log.warn(message, { reason: lacking.text })
+    }
     const { persist } = this.#persisting
     const pruner = new Pruner({ store, name, keep, persist, isEnding: () => this.#isEnding })
     const { deleted, held } = await pruner.prune()

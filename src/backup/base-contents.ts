@@ -11,6 +11,8 @@ import { readChecked } from './open-backup.ts'
 
 type Reading = Pick<ObjectStore, 'get'>
 
+const NAMES_SHOWN = 10
+
 interface BatchPrint {
   readonly baseOffset: number
   readonly crc: number
@@ -42,8 +44,14 @@ export class BaseContents {
     return new BaseContents(store, backup, topicsById, await backup.pieces('all'))
   }
 
-  /** Why `newer` does not replace this base; undefined: it does. Throws ObjectStoreError. */
-  async objectionTo(newer: BaseContents): Promise<string | undefined> {
+  /**
+   * Why `newer` does not replace this base; undefined: it does. `deletedTopics`: the ids of topics that the cluster reported as deleted.
+   * Throws ObjectStoreError.
+   */
+  async objectionTo(
+    newer: BaseContents,
+    deletedTopics: ReadonlySet<string>,
+  ): Promise<string | undefined> {
     const { clusterId, hasSecrets } = this.backup
     if (newer.backup.clusterId !== clusterId) return `it is a copy of another cluster, ${clusterId}`
     const other = `the newer copy ${newer.backup.copy}`
@@ -56,6 +64,14 @@ export class BaseContents {
     if (filled.length === 0) return undefined
     const surviving = filled.filter(({ topicId }) => newer.#topics.has(topicId))
     if (surviving.length === 0) return `${other} has none of its topics that contain records`
+    // A topic that a rollback lost is just as absent as one that was deleted.
+    const absent = new Set(
+      filled.map(({ topicId }) => topicId).filter((id) => !newer.#topics.has(id)),
+    )
+    const lost = [...absent].filter((id) => !deletedTopics.has(id))
+    if (lost.length > 0) {
+      return `this copy has records of ${await this.#topicsText(lost)}, which ${other} lacks and the cluster did not report as deleted`
+    }
     for (const own of surviving) {
       const { name } = newer.#topics.get(own.topicId)!
       const ends = [...own.beforeLosses, { next: own.next, last: own.pieces.at(-1) }]
@@ -66,6 +82,15 @@ export class BaseContents {
     }
     const hasRecords = [...newer.#partitions.values()].some(({ pieces }) => pieces.length > 0)
     return hasRecords ? undefined : `${other} contains no records`
+  }
+
+  async #topicsText(topicIds: readonly string[]): Promise<string> {
+    const names: string[] = []
+    for (const id of topicIds.slice(0, NAMES_SHOWN)) {
+      names.push(this.#topics.get(id)?.name ?? (await this.backup.nameOfTopic(id)) ?? id)
+    }
+    const more = topicIds.length - names.length
+    return `topic${topicIds.length > 1 ? 's' : ''} ${names.join(', ')}${more > 0 ? ` and ${more} more` : ''}`
   }
 
   /** Whether the partition's log in `newer` passed through this end. */

@@ -1,7 +1,6 @@
 // Keeps one base up to date: follows the cluster and writes what is new every few seconds.
 
-import { allCommitted } from '../client/all-offsets.ts'
-import { ClientError, isTransient } from '../client/client-error.ts'
+import { ClientError } from '../client/client-error.ts'
 import type { ClientEnv } from '../client/client-env.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { isBackedUp } from '../controller/internal-topics.ts'
@@ -11,12 +10,12 @@ import type { ObjectStore } from '../objects/object-store.ts'
 import type { Sealer } from '../security/sealed.ts'
 import type { BackupCounts } from './backup-counts.ts'
 import { BackupFollower } from './backup-follower.ts'
+import { BackupIncomplete, type BackupProblem } from './backup-problems.ts'
 import { clusterOfBackup } from './bases.ts'
 import { ChainWriter } from './chain-writer.ts'
 import { ChunkDraft } from './chunk-draft.ts'
 import {
   type CopiedState,
-  encodeOffsets,
   LaterMetadata,
   metadataFrom,
   type MetadataSource,
@@ -24,6 +23,7 @@ import {
 } from './cluster-state.ts'
 import { DefaultsWatch } from './defaults-watch.ts'
 import { HeldOffsets } from './held-offsets.ts'
+import { OffsetsWatch } from './offsets-watch.ts'
 import { Persisting } from './persisting.ts'
 import { Waiting } from './waiting.ts'
 
@@ -34,12 +34,8 @@ const IDLE_MS = 60_000
 /** What is read waits in memory for the chunk before it: at most this, and what is on its way from each node. */
 const CHUNK_BYTES = 32 * 1024 * 1024
 const METADATA_MS = 2_000
-const OFFSETS_MS = 5_000
-/** What groups have committed is written whole, so where that is much, it is written seldom: this many bytes a second. */
-const OFFSETS_BYTES_PER_S = 50_000
 /** A node that has lost its place to another one, and can't know yet, may say for so long that there is nothing new. */
 const STALE_MS = 2_000
-const RETRY_MS = 500
 const LOG_INTERVAL_MS = 60_000
 /** At the end the store has so long to take what was read. */
 const LAST_MS = 10_000
@@ -54,7 +50,7 @@ export interface BaseOptions {
   /** Absent: secrets are not kept. */
   readonly sealer?: Sealer | undefined
   readonly counts: BackupCounts
-  /** The run fails when every fetch of a partition has failed for this long. Absent: it waits. */
+  /** A partition is a lasting problem when every fetch of it has failed for this long. Absent: never. */
   readonly fetchTimeoutMs?: number
 }
 
@@ -63,6 +59,7 @@ export class BaseRun {
   readonly #writer: ChainWriter
   readonly #follower: BackupFollower
   readonly #defaults: DefaultsWatch
+  readonly #offsets: OffsetsWatch
   readonly #persisting: Persisting
   readonly #parts: StateParts
   readonly #heldOffsets = new HeldOffsets()
@@ -82,6 +79,8 @@ export class BaseRun {
   #topicIds: ReadonlyMap<string, string> = new Map()
   /** Offsets that this run read have entered the backup. */
   #hasOwnOffsets = false
+  /** Why the last read of the metadata failed. */
+  #metadataFailure: string | undefined
   #hasDefaults: boolean
   #isEnding = false
 
@@ -117,6 +116,13 @@ export class BaseRun {
       failed: (error) => this.#failure.reject(error),
     })
     const { clock } = env
+    this.#offsets = new OffsetsWatch({
+      cluster,
+      quietLog: this.#quietLog,
+      topicIds: () => this.#topicIds,
+      take: (offsets) => this.#heldOffsets.hold(offsets, clock.monotonicMs()),
+      failed: (error) => this.#failure.reject(error),
+    })
     const sinceMs = clock.monotonicMs() - (clock.nowMs() - writer.upToMs) + STALE_MS
     this.#topicsUpToMs = writer.upToMs < 0 ? -Infinity : Math.min(sinceMs, clock.monotonicMs())
     this.#takeMetadata(first, this.#topicsUpToMs)
@@ -151,10 +157,26 @@ export class BaseRun {
     return this.#follower.size
   }
 
-  /** Until `end` is called, or everything that was acknowledged before `untilMs` is in the store. */
+  /** What is not being backed up at the moment. */
+  get problems(): readonly BackupProblem[] {
+    const failure = this.#metadataFailure
+    const text = `new topics and configs are not backed up, because the metadata can't be read: ${failure}`
+    const metadata = failure === undefined ? [] : [{ text, isLasting: false }]
+    return [...metadata, ...this.#offsets.problems, ...this.#follower.problems]
+  }
+
+  /** For how long the groups' offsets could not be read. */
+  get offsetsFailingMs(): number {
+    return this.#offsets.failingMs
+  }
+
+  /**
+   * Until `end` is called, or everything that was acknowledged before `untilMs` is in the store. Throws BackupIncomplete when only lasting
+   * problems stand in the way of that.
+   */
   async run(untilMs = Infinity): Promise<void> {
     void this.#followMetadata()
-    void this.#followOffsets()
+    void this.#offsets.run()
     this.#defaults.start()
     try {
       await Promise.race([this.#write(untilMs), this.#failure.promise])
@@ -180,6 +202,7 @@ export class BaseRun {
     this.#isEnding = true
     this.#follower.close()
     this.#defaults.close()
+    this.#offsets.close()
     for (const one of [this.#room, this.#due, this.#ending, this.#written]) one.wake()
   }
 
@@ -187,17 +210,32 @@ export class BaseRun {
     const { clock } = this.#options.env
     let writtenMs = clock.monotonicMs()
     const isOver = (): boolean =>
-      this.#isEnding || (this.#hasOwnOffsets && this.#readUpToMs >= untilMs)
+      this.#isEnding ||
+      (this.#hasOwnOffsets && this.#readUpToMs >= untilMs) ||
+      this.#isBlocked(untilMs)
+    let lasting: readonly BackupProblem[] = []
     for (let isLast = false; !isLast;) {
       const isFull = (): boolean => this.#draft.bytes >= CHUNK_BYTES
       await this.#due.until(() => isOver() || isFull(), INTERVAL_MS, this.#options.env)
       this.#releaseOffsets()
       isLast = isOver()
+      if (isLast && !this.#isEnding) lasting = this.problems.filter(({ isLasting }) => isLasting)
       const isNews = !this.#draft.isEmpty || !this.#parts.isEmpty
       if (!isNews && !isLast && clock.monotonicMs() - writtenMs < IDLE_MS) continue
       writtenMs = clock.monotonicMs()
       await this.#writeChunk()
     }
+    if (lasting.length > 0) throw new BackupIncomplete(lasting)
+  }
+
+  /** Whether everything up to `untilMs` was read, except for what a lasting problem withholds. */
+  #isBlocked(untilMs: number): boolean {
+    if (untilMs === Infinity) return false
+    const { clock } = this.#options.env
+    const { upToMs, readableUpToMs } = this.#follower
+    const wantedMs = clock.monotonicMs() - (clock.nowMs() - untilMs) + STALE_MS
+    if (Math.min(readableUpToMs, this.#topicsUpToMs) < wantedMs) return false
+    return this.#offsets.isRefused || upToMs < wantedMs
   }
 
   async #writeChunk(): Promise<void> {
@@ -262,39 +300,18 @@ export class BaseRun {
         const isNewer = copied !== undefined && copied.offset > this.#metadataOffset
         if (isNewer && !this.#isEnding) this.#takeMetadata(copied, this.#topicsUpToMs)
         if (copied === undefined || isNewer) this.#topicsUpToMs = askedMs
+        this.#metadataFailure = undefined
         this.#releaseOffsets()
         // It may be all that was waited for.
         this.#due.wake()
       } catch (error) {
         // Without the metadata, new topics would be left out of a backup that reports no lag.
         if (error instanceof LaterMetadata) return this.#failure.reject(error)
-        const message = 'failed to read the cluster metadata over HTTP; retrying'
-        this.#quietLog.warn(message, reasonOf(error))
+        const reason = error instanceof Error ? error.message : String(error)
+        this.#metadataFailure = reason
+        this.#quietLog.warn('failed to read the cluster metadata over HTTP; retrying', { reason })
       }
       await this.#ending.until(() => this.#isEnding, METADATA_MS, env)
     }
   }
-
-  async #followOffsets(): Promise<void> {
-    const { env, cluster } = this.#options
-    while (!this.#isEnding) {
-      let waitMs = RETRY_MS
-      try {
-        const topicIds = this.#topicIds
-        const offsets = encodeOffsets(await allCommitted(cluster), topicIds)
-        this.#heldOffsets.hold(offsets, env.clock.monotonicMs())
-        waitMs = Math.max(OFFSETS_MS, (offsets.bytes.length / OFFSETS_BYTES_PER_S) * 1000)
-      } catch (error) {
-        if (this.#isEnding) return
-        if (!isTransient(error)) this.#failure.reject(error)
-        const message = 'failed to read committed offsets; retrying'
-        this.#quietLog.warn(message, reasonOf(error))
-      }
-      await this.#ending.until(() => this.#isEnding, waitMs, env)
-    }
-  }
 }
-
-const reasonOf = (error: unknown): { readonly reason: string } => ({
-  reason: error instanceof Error ? error.message : String(error),
-})

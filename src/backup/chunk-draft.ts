@@ -26,7 +26,7 @@ interface DraftPiece {
 
 export type StatePlaces = Pick<ChunkIndex, 'metadata' | 'secrets' | 'offsets'>
 export type NewStateParts = { readonly [Part in keyof StatePlaces]?: Uint8Array } & Partial<
-  Pick<ChunkIndex, 'topicDefaults' | 'hasShareGroups'>
+  Pick<ChunkIndex, 'topicDefaults' | 'hasShareGroups' | 'deletedTopics'>
 >
 
 export interface SealedChunk {
@@ -107,6 +107,7 @@ export class ChunkDraft {
       ...parts,
       topics,
       hasShareGroups: state.parts.hasShareGroups ?? false,
+      deletedTopics: state.parts.deletedTopics ?? [],
     }
     const encodedIndex = encodeChunkIndex(index)
     body.add(encodedIndex)

@@ -79,6 +79,8 @@ export const chunkIndex = versioned({
         default: null,
       },
     ),
+    /** Ids of topics that the cluster reported as deleted since the chunk before. Versions before 0.3.0 skip the tag. */
+    field('deletedTopics', array(uuid), { tag: 1 }),
   ],
 })
 

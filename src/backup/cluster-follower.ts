@@ -93,10 +93,9 @@ export class ClusterFollower<P extends Followed> {
   }
 
   #checkRights(topics: readonly TopicInfo[]): void {
-    const hidden = topics.find(
-      ({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED,
-    )
-    if (hidden !== undefined) this.#host.unauthorized(hidden.name)
+    for (const { name, errorCode } of topics) {
+      if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) this.#host.unauthorized(name)
+    }
   }
 
   #sayWhoWaits(): void {

@@ -24,6 +24,8 @@ export interface CopiedState {
   /** A snapshot without what is secret, and one with that alone. */
   readonly open: Uint8Array
   readonly secret: Uint8Array | undefined
+  /** Ids of topics that the node has seen deleted. Nodes before version 0.3.0 report none. */
+  readonly deletedTopics?: readonly string[] | undefined
 }
 
 /** What the Kafka protocol does not tell. */
@@ -68,6 +70,8 @@ export class StateParts {
   readonly #sealer: Sealer | undefined
   readonly #random: Random
   readonly #written = new Map<string, string>()
+  /** As last reported. */
+  #deletedTopics: ReadonlySet<string> = new Set()
   #parts: { -readonly [Part in keyof NewStateParts]: NewStateParts[Part] } = {}
 
   constructor(sealer: Sealer | undefined, random: Random) {
@@ -79,7 +83,11 @@ export class StateParts {
     return Object.keys(this.#parts).length === 0
   }
 
-  takeMetadata({ clusterId, open, secret }: CopiedState): void {
+  takeMetadata({ clusterId, open, secret, deletedTopics = [] }: CopiedState): void {
+    const added = deletedTopics.filter((id) => !this.#deletedTopics.has(id))
+    if (added.length > 0)
+      this.#parts.deletedTopics = [...(this.#parts.deletedTopics ?? []), ...added]
+    this.#deletedTopics = new Set(deletedTopics)
     if (this.#isNew('metadata', open)) this.#parts.metadata = open
     if (this.#sealer === undefined || secret === undefined) return
     if (!this.#isNew('secrets', secret)) return

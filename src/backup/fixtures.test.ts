@@ -36,6 +36,8 @@ const fixtureOf = (name: string): string => join(import.meta.dirname, 'fixtures'
 const KEY = 'a text that an operator keeps'
 const CLUSTER_ID = 'AAAAAAAAAAAAAAAAAAAAAg'
 
+const DELETED_ID = 'AAAAAAAAAAAAAAAAAAAAAw'
+
 const key = (first: number): Uint8Array => new Uint8Array(32).fill(first)
 const RECORDS: readonly MetadataRecord[] = [
   { type: 'cluster', clusterId: CLUSTER_ID },
@@ -94,6 +96,7 @@ async function write(store: ObjectStore): Promise<void> {
     ...{ clusterId: CLUSTER_ID, offset: 1 },
     open: encodeMetadataSnapshot(state, 'open'),
     secret: encodeMetadataSnapshot(state, 'secret'),
+    deletedTopics: [DELETED_ID],
   })
   parts.takeOffsets(encodeOffsets(GROUPS, new Map()))
   parts.takeTopicDefaults(DEFAULTS)
@@ -166,5 +169,14 @@ test('the fixture backup-v1 is read, with its transactions and its share group',
       versions.push(peekVersion(indexIn(await store.get(object), object)))
     }
     assert.deepEqual(versions, [0, 0, 0, 1, 1], 'only what version 0.2.0 must refuse has version 1')
+  }
+})
+
+test('the fixture backup-v1-deleted-topics is read, and earlier ones report no deleted topic', async () => {
+  const expected = { 'backup-v1': [], 'backup-v1-deleted-topics': [DELETED_ID] }
+  for (const [name, ids] of Object.entries(expected)) {
+    const store = new DirectoryStore(fixtureOf(name), nodeEnv())
+    const backup = (await OpenBackup.open(store, { backup: 'test' }))!
+    assert.deepEqual([...(await backup.deletedTopics())], ids)
   }
 })

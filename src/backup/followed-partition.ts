@@ -45,6 +45,10 @@ export class FollowedPartition implements PartitionOf {
   #upToMs: number
   /** Since when every fetch has failed. */
   #failingSinceMs: number | undefined
+  /** Why it can't be read, once waiting is not expected to help. The next successful fetch clears it. */
+  waitingFor: string | undefined
+  /** When the last fetch that succeeded was sent; undefined before the first. */
+  fetchedMs: number | undefined
 
   /** `position` undefined: none of it is in the backup. It had no records at `sinceMs`, or all up to then were read. */
   constructor(of: PartitionOf, position: PositionIn | undefined, sinceMs: number) {
@@ -80,6 +84,7 @@ export class FollowedPartition implements PartitionOf {
   take({ highWatermark, logStart, bytes }: FetchedPlace, askedMs: number): TakenPiece | undefined {
     const { next: from } = this.#position
     this.#failingSinceMs = undefined
+    this.waitingFor = undefined
     if (this.#before !== undefined && logStart < from) {
       this.#position = this.#before.position
       this.#missed = this.#before.missed
@@ -104,6 +109,7 @@ export class FollowedPartition implements PartitionOf {
   caughtUp(askedMs: number): void {
     const { next } = this.#position
     if (this.#highWatermark === Infinity) return
+    if (askedMs > -Infinity) this.fetchedMs = askedMs
     if (next >= this.#highWatermark) {
       this.#upToMs = Math.max(this.#upToMs, askedMs)
       this.#goal = undefined

@@ -7,7 +7,7 @@ import {
   isSamePlace,
   placeKey,
 } from '../client/fetch-session.ts'
-import { ClientError, isTransient, KafkaError } from '../client/client-error.ts'
+import { isTransient, KafkaError } from '../client/client-error.ts'
 import { sleepBy } from '../client/client-env.ts'
 import type { Cluster, NodeInfo, RequestLane } from '../client/cluster.ts'
 import { watchLeaders } from '../client/leader-watch.ts'
@@ -36,13 +36,22 @@ export interface Followed {
   failed(nowMs: number): number
 }
 
+export class UnreadablePartition extends Error {
+  override readonly name = 'UnreadablePartition'
+  readonly partition: Followed
+  constructor(partition: Followed, message: string) {
+    super(message)
+    this.partition = partition
+  }
+}
+
 export interface ReaderHost<P extends Followed> {
   /** For messages. */
   readonly job: 'backup' | 'link'
   readonly limits: Parameters<FetchSession['fetch']>[1]
   readonly cluster: Cluster
   readonly quietLog: QuietLog
-  /** `failed` is called when every fetch of a partition has failed for this long. */
+  /** `failed` is called with UnreadablePartition when every fetch of a partition has failed for this long. Reading goes on. */
   readonly fetchTimeoutMs: number
   /** Resolves when more may be taken. */
   room(): Promise<void>
@@ -262,8 +271,7 @@ export class NodeReader<P extends Followed> {
     } else if (failingMs >= this.#host.fetchTimeoutMs) {
       const place = `offset ${partition.place(epoch).offset} of ${partition.name}`
       const why = `for ${Math.round(failingMs / 1000)} s (${errorName(code)})${hint}`
-      const message = `the ${this.#host.job} is incomplete: ${place} could not be fetched ${why}`
-      this.#host.failed(new ClientError('refused', message))
+      this.#host.failed(new UnreadablePartition(partition, `${place} could not be fetched ${why}`))
     } else if (!mayPass || failingMs >= FAILING_MS) {
       this.#host.quietLog.warn(
         `the ${this.#host.job} is waiting for a partition that can't be fetched${hint}`,

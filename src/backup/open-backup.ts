@@ -83,6 +83,11 @@ export class OpenBackup {
     return idOfBase(this.#tail.folder)
   }
 
+  /** Where its chunks are in the store. */
+  get chunkFolder(): string {
+    return chunkFolder(this.#tail.folder)
+  }
+
   get clusterId(): string {
     return this.#tail.head.index.clusterId
   }
@@ -127,6 +132,33 @@ export class OpenBackup {
   async lastTimesWith(topics: readonly string[]): Promise<ReadonlyMap<string, number>> {
     const times = new Map<string, number>()
     if (topics.length === 0) return times
+    for await (const { state, lastMs } of this.#recentMetadata()) {
+      for (const name of topics) {
+        if (!times.has(name) && state.topics.has(name)) times.set(name, lastMs)
+      }
+      if (topics.every((name) => times.has(name))) break
+    }
+    return times
+  }
+
+  /** Undefined if its recent metadata never had the topic. Throws ObjectStoreError. */
+  async nameOfTopic(topicId: string): Promise<string | undefined> {
+    for await (const { state } of this.#recentMetadata()) {
+      const topic = state.topicsById.get(topicId)
+      if (topic !== undefined) return topic.name
+    }
+    return undefined
+  }
+
+  /** The ids of the topics that the cluster reported as deleted while this copy was written. Throws ObjectStoreError. */
+  async deletedTopics(): Promise<ReadonlySet<string>> {
+    const ids = new Set<string>()
+    for await (const { index } of this.chunks()) for (const id of index.deletedTopics) ids.add(id)
+    return ids
+  }
+
+  /** The last versions, newest first, each with the last time as of which this copy is complete and has it. */
+  async *#recentMetadata(): AsyncGenerator<{ state: MetadataState; lastMs: number }> {
     // By the chunk that stores the version; later chunks refer to it until the metadata changes.
     const versions = new Map<string, { readonly place: PartPlace; readonly lastMs: number }>()
     for await (const { index } of this.chunks()) {
@@ -135,13 +167,8 @@ export class OpenBackup {
     }
     const newestFirst = [...versions.values()].toReversed().slice(0, METADATA_SEARCHED_MAX)
     for (const { place, lastMs } of newestFirst) {
-      const state = metadataFrom([await this.#part(place)])
-      for (const name of topics) {
-        if (!times.has(name) && state.topics.has(name)) times.set(name, lastMs)
-      }
-      if (topics.every((name) => times.has(name))) break
+      yield { state: metadataFrom([await this.#part(place)]), lastMs }
     }
-    return times
   }
 
   async *committedOffsets(): AsyncGenerator<OffsetsOfGroup> {
@@ -179,7 +206,7 @@ export class OpenBackup {
   }
 
   #nameOf(word: string): string {
-    return `${chunkFolder(this.#tail.folder)}${word}`
+    return `${this.chunkFolder}${word}`
   }
 
   #part({ chunk, ...place }: PartPlace): Promise<Uint8Array> {

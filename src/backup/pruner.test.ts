@@ -17,6 +17,9 @@ interface Base {
   readonly pieces: readonly TakenPiece[]
   readonly clusterId?: string
   readonly hasTopic?: boolean
+  /** Beside the topic of `pieces`, it has one with records. */
+  readonly hasOther?: boolean
+  readonly deletedTopics?: readonly string[]
   readonly upToMs?: number
   readonly secrets?: Uint8Array
   /** Applied to its first chunk. */
@@ -29,15 +32,29 @@ const ORDERS = applyRecord(EMPTY_METADATA, {
   assignments: [[asNodeId(1)]],
 })
 
+const OTHER_ID = 'AAAAAAAAAAAAAAAAAAAAAw'
+const BOTH = applyRecord(ORDERS, {
+  type: 'topic',
+  id: OTHER_ID,
+  name: 'other',
+  isInternal: false,
+  assignments: [[asNodeId(1)]],
+})
+
 async function storeWith(bases: readonly Base[]): Promise<MemoryStore> {
   const store = new MemoryStore()
   for (const [i, base] of bases.entries()) {
     const { pieces, clusterId = 'a cluster', hasTopic = true, upToMs = 1, secrets, harm } = base
     const folder = folderOf(i)
     const writer = await openWriter(store, { folder, clusterId })
-    const metadata = encodeMetadataSnapshot(hasTopic ? ORDERS : EMPTY_METADATA)
+    const { hasOther = false, deletedTopics = [] } = base
+    const metadata = encodeMetadataSnapshot(hasOther ? BOTH : hasTopic ? ORDERS : EMPTY_METADATA)
     for (const piece of pieces) await writeChunk(writer, [piece], { upToMs: -1 })
-    await writeChunk(writer, [], { upToMs, parts: { metadata, ...(secrets && { secrets }) } })
+    const others = hasOther ? [{ ...pieceOf(0, 3), topicId: OTHER_ID }] : []
+    await writeChunk(writer, others, {
+      upToMs,
+      parts: { metadata, deletedTopics, ...(secrets && { secrets }) },
+    })
     const first = [...store.objects.keys()].find((name) => name.startsWith(folder))!
     if (harm === 'flip') store.objects.get(first)![70]! ^= 1
     if (harm === 'remove') store.objects.delete(first)
@@ -64,9 +81,16 @@ test('bases that newer ones continue are deleted, also incomplete ones and after
   assert.deepEqual((await pruned([OLD, LATER], 1, () => true)).left, [0, 1])
 })
 
+test('a topic that the cluster reported as deleted holds no base, whichever base has the report', async () => {
+  const told = { ...LATER, deletedTopics: [OTHER_ID] }
+  const bases = [{ ...OLD, hasOther: true }, told, LATER]
+  assert.deepEqual(await pruned(bases), { left: [2], reasons: '' })
+})
+
 const NO_REPLACEMENT: Readonly<Record<string, readonly [Base, Base, RegExp]>> = {
   'is of another cluster': [OLD, { ...LATER, clusterId: 'another' }, /another cluster/],
   'has lost all topics': [OLD, { pieces: [], hasTopic: false }, /none of its topics/],
+  'has lost one topic': [{ ...OLD, hasOther: true }, LATER, /topic other, which .* lacks/],
   'has lost all records': [OLD, { pieces: [pieceOf(9, 9, { logStart: 9 })] }, /no records/],
   'has an empty partition': [OLD, { pieces: [] }, /cluster lost/],
   'was rolled back': [OLD, { pieces: [pieceOf(0, 5)] }, /orders-0 below offset 9/],

@@ -36,6 +36,8 @@ export class Pruner {
   readonly #reading: Pick<ObjectStore, 'get' | 'list'>
   /** The first problem of each base that was read back; null: it has none. */
   readonly #problems = new Map<BaseContents, string | null>()
+  /** Topic ids, from every base that was opened so far: the one being judged and all newer ones. */
+  readonly #deletedTopics = new Set<string>()
 
   constructor(options: PrunerOptions) {
     this.#options = options
@@ -57,7 +59,8 @@ export class Pruner {
     // Complete bases that stay, newest first.
     const newer: BaseContents[] = []
     try {
-      for (const folder of (await listBases(this.#reading, name)).toReversed()) {
+      const folders = await listBases(this.#reading, name)
+      for (const folder of folders.length > keep ? folders.toReversed() : []) {
         const found = await this.#open(folder)
         const copy = idOfBase(folder)
         if (newer.length >= keep) {
@@ -102,7 +105,7 @@ export class Pruner {
     // First, since it costs a few requests, and reading a base back costs all its bytes.
     let damage: string | undefined
     try {
-      const objection = await old.objectionTo(newer)
+      const objection = await old.objectionTo(newer, this.#deletedTopics)
       if (objection !== undefined) return objection
     } catch (error) {
       if (!isBackupDamage(error)) throw error
@@ -120,7 +123,9 @@ export class Pruner {
     try {
       const tail = await openTail(this.#reading, folder)
       if (tail !== undefined) {
-        return await BaseContents.read(this.#reading, new OpenBackup(this.#reading, tail))
+        const backup = new OpenBackup(this.#reading, tail)
+        for (const id of await backup.deletedTopics()) this.#deletedTopics.add(id)
+        return await BaseContents.read(this.#reading, backup)
       }
       // Objects that form no chain may be what is left of a damaged base, or not ours at all.
       const { objects } = await this.#reading.list(folder, '')

@@ -1,6 +1,7 @@
 // The broker defaults of the topic configs that decide which records are deleted or refused. They come from the nodes' own config files
 // too, so the metadata does not have them: a backup records them, and a restore compares them with those of its target.
 
+import { compareLongs } from '../base/config/parse.ts'
 import { ConfigSource, describeTopicConfigs } from '../base/config/resolve.ts'
 import { type TopicConfigName, topicConfigs } from '../base/config/topic-configs.ts'
 import { KafkaError, throwIfError } from '../client/client-error.ts'
@@ -15,7 +16,7 @@ export type TopicDefaults = ReadonlyMap<string, string>
 
 type Choice = (a: string, b: string) => string
 
-const larger: Choice = (a, b) => (Number(a) >= Number(b) ? a : b)
+const larger: Choice = (a, b) => (compareLongs(a, b) >= 0 ? a : b)
 /** A negative value means no limit. */
 const longer: Choice = (a, b) => (Number(a) < 0 ? a : Number(b) < 0 ? b : larger(a, b))
 const first: Choice = (a) => a

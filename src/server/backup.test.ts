@@ -8,12 +8,13 @@ import { verifyBackup } from '../backup/verify.ts'
 import { addAccessRules } from '../client/admin-access.ts'
 import { deleteRecordsBefore } from '../client/admin-topics.ts'
 import { setPassword } from '../client/admin-users.ts'
+import { placeKey } from '../client/fetch-session.ts'
 import { encodeMetadataSnapshot } from '../controller/metadata-snapshot.ts'
 import { applyRecord, EMPTY_METADATA } from '../controller/metadata-state.ts'
 import { type AccessRule, PatternType, Permission, WILDCARD } from '../security/access-rule.ts'
 import { AclOperation, AclResource, CLUSTER_NAME } from '../security/rights.ts'
 import { Sealer } from '../security/sealed.ts'
-import { BackedUp, metadataSourceOf } from './testing/backed-up.ts'
+import { BackedUp, metadataSourceOf, valuesIn } from './testing/backed-up.ts'
 import { copyOf } from './testing/restored.ts'
 import { SimCluster } from './testing/sim-cluster.ts'
 import { TieredWorld } from './testing/tiered-cluster.ts'
@@ -141,7 +142,7 @@ test('a cluster that was rebuilt empty can not start a new base under the same n
   assert.deepEqual([...store.objects.keys()], names)
 })
 
-test('a topic that it may not read ends the backup, which would lack it', async () => {
+test('a topic that it may not read fails a single run, after the other topics were copied', async () => {
   const cluster = await SimCluster.start({
     nodes: 1,
     config: {
@@ -151,6 +152,7 @@ test('a topic that it may not read ends the backup, which would lack it', async 
   })
   for (const name of ['orders', 'hidden']) await cluster.create(name)
   const world = await BackedUp.of(cluster)
+  await cluster.settle(world.backup().once(), 60_000)
   const { describe, read } = AclOperation
   const ruleOf = (operation: number, permission: number): AccessRule => ({
     ...{ principal: 'User:ANONYMOUS', host: WILDCARD, permission, operation },
@@ -164,9 +166,22 @@ test('a topic that it may not read ends the backup, which would lack it', async 
   for (const rule of [ruleOf(describe, Permission.allow), ruleOf(describe, Permission.deny)]) {
     const rules = [rule, ruleOf(read, Permission.deny)]
     await cluster.settle(addAccessRules(world.client(), rules))
+    const wanted = world.acknowledged.length + 2
+    await cluster.settle(world.produce('orders', 1, () => world.acknowledged.length >= wanted))
     const refused = world.backup().once().then(String, String)
     assert.match(await cluster.settle(refused, 60_000), /not authorized to read topic hidden/)
+    const values = await cluster.settle(
+      valuesIn(world.store, (await cluster.settle(world.open()))!),
+    )
+    const last = world.acknowledged.at(-1)!
+    assert.equal(values.get(placeKey(last))?.get(last.offset), last.value)
   }
+  const backup = world.backup()
+  const running = backup.continuously()
+  await cluster.pass(3_000)
+  assert.match(backup.problems.map(({ text }) => text).join(), /^[^,]* topic hidden[^,]*$/)
+  backup.end()
+  await cluster.settle(running)
 })
 
 test('so does a cluster that may not show it all groups', async () => {
@@ -331,4 +346,46 @@ test('a single run fails when a partition stays unreadable', async () => {
   for (const key of tiered.objects) if (key.endsWith('.log')) tiered.s3.server.objects.delete(key)
   const run = (await BackedUp.of(sim)).backup({ fetchTimeoutMs: 500 })
   await assert.rejects(sim.settle(run.once(), 20_000), /offset 0 of t-0.*tier check/)
+})
+
+test('single runs begin a new base when it is due, and forget a topic that the cluster reported as deleted', async () => {
+  const cluster = await SimCluster.start({ nodes: 1 })
+  const world = await BackedUp.of(cluster)
+  for (const topic of ['kept', 'deleted', 'unexplained']) {
+    await cluster.create(topic)
+    let sent = 0
+    await cluster.settle(world.produce(topic, 1, () => sent++ === 2))
+  }
+  const basesAfterRun = async (renewMs: number): Promise<readonly string[]> => {
+    await cluster.settle(world.backup({ renewMs, keep: 1 }).once(), 60_000)
+    return cluster.settle(listBases(world.store, 'test'))
+  }
+  const first = await basesAfterRun(60_000)
+  await world.deleteTopic('deleted')
+  assert.deepEqual(await basesAfterRun(60_000), first)
+  const second = await basesAfterRun(1)
+  assert.ok(second.length === 1 && second[0] !== first[0])
+
+  // The restart forgets the deletion, so the topic is as absent as after a rollback.
+  await world.deleteTopic('unexplained')
+  await cluster.stop(1)
+  await cluster.boot(1)
+  await basesAfterRun(1)
+  const last = await basesAfterRun(1)
+  assert.deepEqual([last.length, last[0]], [2, second[0]])
+})
+
+test('a single run resumes the base that an interrupted one began, and deletes the old one', async () => {
+  const cluster = await SimCluster.start({ nodes: 1 })
+  const world = await BackedUp.of(cluster)
+  await cluster.settle(world.backup().once(), 60_000)
+  const interrupted = world.backup({ isNewBase: true, keep: 1 })
+  const running = interrupted.once()
+  await cluster.pass(500)
+  interrupted.end()
+  await cluster.settle(running)
+  const bases = (): Promise<readonly string[]> => cluster.settle(listBases(world.store, 'test'))
+  const [, begun] = await bases()
+  await cluster.settle(world.backup({ isNewBase: true, keep: 1 }).once(), 60_000)
+  assert.deepEqual(await bases(), [begun])
 })

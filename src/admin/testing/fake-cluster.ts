@@ -130,7 +130,10 @@ export class FakeCluster implements ClusterAdmin {
   metadataCopy({ secrets }: { readonly secrets: boolean }): AdminResult<MetadataCopy> {
     const open = (): Uint8Array => Uint8Array.of(1)
     const secret = secrets ? (): Uint8Array => Uint8Array.of(2) : undefined
-    return { ok: true, value: { clusterId: 'fake', offset: this.metadataOffset, open, secret } }
+    return {
+      ok: true,
+      value: { clusterId: 'fake', offset: this.metadataOffset, open, secret, deletedTopics: [] },
+    }
   }
 
   #setDraining(nodeId: number, draining: boolean): DrainAccepted {

@@ -2,6 +2,7 @@
 
 import { Command } from 'commander'
 import { BACKUP_NAME, probePrefixOf } from '../../backup/names.ts'
+import { BackupIncomplete, problemLines } from '../../backup/backup-problems.ts'
 import type { BackupRun } from '../../backup/backup-run.ts'
 import { WrittenByOther } from '../../backup/chain-writer.ts'
 import type { MetadataSource } from '../../backup/cluster-state.ts'
@@ -52,7 +53,7 @@ export function command(world: () => BackupWorld = realBackupWorld): Command {
     .option('--new-base', 'start a new full copy instead of continuing the newest one')
     .option(
       '--new-base-days <days>',
-      'without --once, start a new full copy after this many days',
+      'start a new full copy when the newest one is this many days old',
       '7',
     )
     .option(
@@ -94,13 +95,14 @@ async function run(world: BackupWorld, given: Given): Promise<void> {
         try {
           await (once ? backup.once() : backup.continuously())
         } catch (error) {
-          throw error instanceof WrittenByOther ? new Failure(error.message) : error
+          const isForUser = error instanceof WrittenByOther || error instanceof BackupIncomplete
+          throw isForUser ? new Failure(error.message) : error
         } finally {
           quiet()
           off()
           await listener?.close()
         }
-        world.say(textOf(backup))
+        sayStatus(world, backup)
       }),
     probePrefixOf(name),
   )
@@ -110,10 +112,11 @@ function metadataOf(client: AdminClient): MetadataSource {
   const bytesOf = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'base64'))
   return {
     read: async (wanted) => {
-      const { clusterId, offset, metadata, secrets } = await client.metadataCopy(wanted)
+      const { clusterId, offset, metadata, secrets, deletedTopics } =
+        await client.metadataCopy(wanted)
       if (metadata === null) return undefined
       const secret = secrets === undefined ? undefined : bytesOf(secrets)
-      return { clusterId, offset, open: bytesOf(metadata), secret }
+      return { clusterId, offset, open: bytesOf(metadata), secret, deletedTopics }
     },
   }
 }
@@ -122,14 +125,19 @@ function metadataOf(client: AdminClient): MetadataSource {
 function sayNowAndThen(world: BackupWorld, backup: BackupRun): () => void {
   const { timers } = world.env
   const say = (): void => {
-    world.say(textOf(backup))
+    sayStatus(world, backup)
     timer = timers.after(SAY_MS, say)
   }
   let timer = timers.after(SAY_MS, say)
   return () => timer.cancel()
 }
 
-function textOf({ upToMs }: BackupRun): string {
-  if (upToMs < 0) return 'the first copy is not complete yet'
-  return `everything up to ${secondsText(upToMs)} is in the backup`
+function sayStatus(world: BackupWorld, { upToMs, problems }: BackupRun): void {
+  const rest = problems.length === 0 ? '' : ', except as follows'
+  world.say(
+    upToMs < 0
+      ? 'the first copy is not complete yet'
+      : `everything up to ${secondsText(upToMs)} is in the backup${rest}`,
+  )
+  for (const line of problemLines(problems)) world.say(`warning: ${line}`)
 }

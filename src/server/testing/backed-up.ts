@@ -128,9 +128,9 @@ export function metadataSourceOf(cluster: SimCluster): MetadataSource {
     for (const id of cluster.up) {
       const copied = cluster.node(id).admin.metadataCopy({ secrets })
       if (!copied.ok) continue
-      const { clusterId, offset, open, secret } = copied.value
+      const { clusterId, offset, open, secret, deletedTopics } = copied.value
       if (offset === after) return Promise.resolve(undefined)
-      return Promise.resolve({ clusterId, offset, open: open(), secret: secret?.() })
+      return Promise.resolve({ clusterId, offset, open: open(), secret: secret?.(), deletedTopics })
     }
     return Promise.reject(new Error('no node knows a controller'))
   }

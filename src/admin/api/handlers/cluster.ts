@@ -39,12 +39,15 @@ export const clusterHandlers: Handlers<typeof clusterOperations> = {
         'secrets require authentication: log in, or send the token of http.token.file',
       )
     }
-    const { clusterId, offset, open, secret } = valueOf(admin.metadataCopy({ secrets }))
+    const { clusterId, offset, open, secret, deletedTopics } = valueOf(
+      admin.metadataCopy({ secrets }),
+    )
     if (offset === after) return { clusterId, offset, metadata: null }
     return {
       clusterId,
       offset,
       metadata: base64Of(open()),
+      deletedTopics: [...deletedTopics],
       ...(secret === undefined ? {} : { secrets: base64Of(secret()) }),
     }
   },

@@ -290,6 +290,10 @@ export const clusterOperations = {
         z.nullable(z.string()),
       ),
       secrets: z.optional(z.string()),
+      deletedTopics: about(
+        'The ids of the last 10,000 topics that were deleted since this node started. Sent with the snapshot.',
+        z.optional(z.array(z.string())),
+      ),
     }),
     errors: ['NO_LEADER'],
   },

@@ -1,0 +1,22 @@
+// The ids of the topics whose deletion this node has applied since it started. The metadata keeps no trace of a deleted topic, so this is
+// a backup's only proof that a topic was deleted, and not lost in a rollback (`backup/base-contents.ts`).
+
+import type { MetadataView } from '../controller/metadata-view.ts'
+
+const IDS_MAX = 10_000
+
+export class DeletedTopics {
+  /** Oldest first. */
+  #ids: readonly string[] = []
+
+  constructor(metadata: Pick<MetadataView, 'onChange'>) {
+    metadata.onChange(({ topicsDeleted }) => {
+      if (topicsDeleted.length === 0) return
+      this.#ids = [...this.#ids, ...topicsDeleted.map(({ id }) => id)].slice(-IDS_MAX)
+    })
+  }
+
+  get ids(): readonly string[] {
+    return this.#ids
+  }
+}
