@@ -14,6 +14,8 @@ import { alterUserScramCredentials } from '../protocol/messages/alter-user-scram
 import { initProducerId } from '../protocol/messages/init-producer-id.ts'
 import { quotaEntityKey } from '../security/client-quota.ts'
 import { SCRAM_MECHANISMS } from '../security/sasl/scram-credential.ts'
+import type { RestoreFailure } from './restore-failures.ts'
+import { sideBySide } from './side-by-side.ts'
 
 export interface RestoredSettings {
   readonly users: number
@@ -52,19 +54,28 @@ export async function restoreConfigs(
 
 /**
  * Lets clients in, so call it once the topics exist. Users come last: a running client that can authenticate before its ACLs exist is
- * denied, and librdkafka then fails its queued records. Idempotent. Throws KafkaError, RequestError.
+ * denied, and librdkafka then fails its queued records. Idempotent. What the cluster refuses is added to `failures`. Throws KafkaError,
+ * RequestError.
  */
 export async function restoreAccess(
   cluster: Cluster,
   settings: Settings,
   before: RestoredConfigs,
+  failures: RestoreFailure[],
 ): Promise<RestoredSettings> {
   const leftOut = [...before.leftOut]
-  const quotas = await restoreQuotas(cluster, settings, leftOut)
-  const accessRules = await restoreRules(cluster, settings, leftOut)
-  const users = await restoreUsers(cluster, settings.users, leftOut)
+  const quotas = await restoreQuotas(cluster, settings, { leftOut, failures })
+  const accessRules = await restoreRules(cluster, settings, leftOut).catch((error: unknown) => {
+    failures.push(failureOf('ACLs, and therefore users', error))
+    return undefined
+  })
+  // A missing ACL may be one that denies.
+  const users =
+    accessRules === undefined
+      ? 0
+      : await restoreUsers(cluster, settings.users, { leftOut, failures })
   if (settings.delegationTokens.size > 0) leftOut.push('delegation tokens')
-  return { users, accessRules, quotas, configs: before.configs, leftOut }
+  return { users, accessRules: accessRules ?? 0, quotas, configs: before.configs, leftOut }
 }
 
 /** Producers of the old cluster may still be running: the target must not assign their ids to others. */
@@ -82,18 +93,29 @@ export async function keepProducerIds(
   })
 }
 
+interface Notes {
+  readonly leftOut: string[]
+  readonly failures: RestoreFailure[]
+}
+
+/** Throws the error unless the cluster has refused just this item. */
+function failureOf(what: string, error: unknown): RestoreFailure {
+  if (!(error instanceof KafkaError) || error.retriable) throw error
+  return { what, error }
+}
+
 async function restoreUsers(
   cluster: Cluster,
   users: ReadonlyMap<string, UserImage>,
-  leftOut: string[],
+  { leftOut, failures }: Notes,
 ): Promise<number> {
   if (users.size === 0) return 0
   const there = new Set((await listUsers(cluster)).map(({ name }) => name))
   let count = 0
-  for (const [name, credentials] of users) {
+  await sideBySide(users, async ([name, credentials]) => {
     if (there.has(name)) {
       leftOut.push(`user ${name}, who already exists`)
-      continue
+      return
     }
     const upsertions = Array.from(credentials, ([mechanism, { iterations, salt, ...keys }]) => ({
       ...{ name, mechanism: SCRAM_MECHANISMS[mechanism].number, iterations, salt, keys },
@@ -105,9 +127,11 @@ async function restoreUsers(
       for (const { errorCode, errorMessage } of results) {
         throwIfError(errorCode, `user ${name}`, errorMessage)
       }
-    })
-    count += 1
-  }
+    }).then(
+      () => (count += 1),
+      (error: unknown) => failures.push(failureOf(`user ${name}`, error)),
+    )
+  })
   return count
 }
 
@@ -131,23 +155,26 @@ async function restoreRules(
 async function restoreQuotas(
   cluster: Cluster,
   { clientQuotas }: Settings,
-  leftOut: string[],
+  { leftOut, failures }: Notes,
 ): Promise<number> {
   if (clientQuotas.size === 0) return 0
   const there = new Map(
     (await listQuotas(cluster)).map(({ entity, values }) => [quotaEntityKey(entity), values]),
   )
   let count = 0
-  for (const [key, { entity, values }] of clientQuotas) {
+  await sideBySide(clientQuotas, async ([key, { entity, values }]) => {
     const own = there.get(key)
+    const who = Object.entries(entity).map(([type, name]) => `${type} ${name ?? '(default)'}`)
+    const what = `quotas of ${who.join(' and ')}`
     if (own === undefined) {
-      await alterQuotas(cluster, entity, Object.fromEntries(values))
-      count += 1
+      await alterQuotas(cluster, entity, Object.fromEntries(values)).then(
+        () => (count += 1),
+        (error: unknown) => failures.push(failureOf(what, error)),
+      )
     } else if ([...values].some(([name, value]) => own[name] !== value)) {
-      const who = Object.entries(entity).map(([type, name]) => `${type} ${name ?? '(default)'}`)
-      leftOut.push(`quotas of ${who.join(' and ')}, which are already set`)
+      leftOut.push(`${what}, which are already set`)
     }
-  }
+  })
   return count
 }
 

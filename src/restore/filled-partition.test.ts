@@ -4,11 +4,15 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
+import { Level } from '../base/format-level.ts'
 import { pieceOf } from '../backup/testing/written-backup.ts'
 import {
   baseOffsetAt,
   batchesIn,
+  int64At,
+  MAX_TIMESTAMP_AT,
   nextOffsetAt,
+  putInt64,
   producerIdAt,
   recordCountAt,
 } from '../records/batch-header.ts'
@@ -23,7 +27,10 @@ interface Given {
   readonly batches: readonly Uint8Array[]
 }
 
-function partitionOf(given: readonly Given[], { logStart = 0, next = 0 } = {}): FilledPartition {
+function partitionOf(
+  given: readonly Given[],
+  { logStart = 0, next = 0, level = Level.WIDE_BATCH_HEADERS as number } = {},
+): FilledPartition {
   const pieces = given.map(({ from, to, batches }) => {
     const bytes = Buffer.concat(batches)
     const place = { object: 'a chunk', at: 0, crc: 0, maxTimestampMs: 0, isTransactional: false }
@@ -33,6 +40,7 @@ function partitionOf(given: readonly Given[], { logStart = 0, next = 0 } = {}): 
   const partition = new FilledPartition(
     { topic: 'orders', partition: 0 },
     { topicId: 'id', partition: 0, logStart, next: end, pieces: pieces.map(({ piece }) => piece) },
+    level,
   )
   for (const { piece, bytes } of pieces) partition.take(piece, bytes)
   partition.endRead()
@@ -120,4 +128,14 @@ test('producer ids are retired before batches are sent, since nodes of version 0
     parts.map((part) => producerIdAt(part, 0)),
     [2 ** 52 + 7],
   )
+})
+
+test('a cluster of an earlier feature level gets no header timestamp that would crash it', () => {
+  const batch = records(0, 2)
+  putInt64(batch, MAX_TIMESTAMP_AT, -5)
+  const sentAt = (level: number): number => {
+    const { parts } = partitionOf([{ from: 0, to: 2, batches: [batch] }], { level }).cut(1000)
+    return int64At(parts[0]!, MAX_TIMESTAMP_AT)
+  }
+  assert.deepEqual([Level.WIDE_BATCH_HEADERS - 1, Level.WIDE_BATCH_HEADERS].map(sentAt), [-1, -5])
 })

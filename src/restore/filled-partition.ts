@@ -2,6 +2,8 @@
 
 import { assert } from '../base/assert.ts'
 import type { PartitionPieces, PlacedPiece } from '../backup/open-backup.ts'
+import { Level } from '../base/format-level.ts'
+import { hasWideTimestamps, withClampedMaxTimestamp } from '../records/copied-batches.ts'
 import { hasTransactionalBatch } from '../records/markers.ts'
 import { hasLiveProducerIdAt, retireProducerIds } from '../records/retired-producer-ids.ts'
 import { BatchCut, type CutBatches, type ReadPiece } from './batch-cut.ts'
@@ -16,12 +18,18 @@ export class FilledPartition {
   readonly #read: ReadPiece[] = []
   #next = 0
   #isRead = false
+  #isAbandoned = false
   #isTransactional: boolean
+  readonly #level: number
+  #needsWideTimestamps = false
 
+  /** `level`: the feature level of the cluster. */
   constructor(
     of: { readonly topic: string; readonly partition: number },
     pieces: Contents | undefined,
+    level: number,
   ) {
+    this.#level = level
     this.topic = of.topic
     this.partition = of.partition
     this.#pieces = pieces
@@ -31,6 +39,11 @@ export class FilledPartition {
   /** The backup's index says that it has transactional batches, or one was read. */
   get isTransactional(): boolean {
     return this.#isTransactional
+  }
+
+  /** A record was read whose timestamp the cluster's feature level does not allow. */
+  get needsWideTimestamps(): boolean {
+    return this.#needsWideTimestamps
   }
 
   /** The log has everything below. */
@@ -58,6 +71,7 @@ export class FilledPartition {
   /** Pieces come in their order. */
   take(piece: PlacedPiece, bytes: Uint8Array): void {
     this.#isTransactional ||= hasTransactionalBatch(bytes)
+    this.#needsWideTimestamps ||= this.#level < Level.WIDE_TIMESTAMPS && hasWideTimestamps(bytes)
     this.#read.push({ piece, bytes, at: 0 })
   }
 
@@ -68,7 +82,17 @@ export class FilledPartition {
 
   /** Something can be sent. */
   get isReady(): boolean {
-    return !this.isFull && (this.#read.length > 0 || this.#isRead)
+    return !this.isFull && !this.#isAbandoned && (this.#read.length > 0 || this.#isRead)
+  }
+
+  get isAbandoned(): boolean {
+    return this.#isAbandoned
+  }
+
+  /** Its topic has failed: nothing more is read or sent. Returns how many bytes that were read are not needed any more. */
+  abandon(): number {
+    this.#isAbandoned = true
+    return this.#read.splice(0).reduce((sum, { bytes }) => sum + bytes.length, 0)
   }
 
   /** The log goes so far. Returns how many bytes that were read are not needed any more. */
@@ -84,7 +108,10 @@ export class FilledPartition {
 
   /** What follows the log's end: about so many bytes, and at least one batch. Throws DamagedPiece. */
   cut(bytesMax: number): CutBatches {
-    const cut = new BatchCut(this.#next, bytesMax, retired)
+    const cut = new BatchCut(this.#next, bytesMax, (batch) =>
+      // Nodes of earlier versions crash on a maximum timestamp that is no safe integer.
+      retired(this.#level < Level.WIDE_BATCH_HEADERS ? withClampedMaxTimestamp(batch) : batch),
+    )
     for (const read of this.#read) {
       if (!cut.add(read)) return cut
     }

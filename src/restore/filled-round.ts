@@ -1,7 +1,6 @@
 // Some topics that are filled at the same time: read, sent to their leaders, checked, and given free one by one.
 
 import type { OpenBackup } from '../backup/open-backup.ts'
-import { Level } from '../base/format-level.ts'
 import { placeKey } from '../client/fetch-session.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { findOffsets } from '../client/partition-offsets.ts'
@@ -12,10 +11,11 @@ import { FilledPartition } from './filled-partition.ts'
 import { type AbortedAtRestore, type FilledTopic, finishTopic } from './finish-topic.ts'
 import type { GroupPositions } from './group-positions.ts'
 import { PieceReader, type PieceReaderOptions } from './piece-reader.ts'
+import { isOfOneItem, type RestoreFailure, TopicNotRestored } from './restore-failures.ts'
 import { RestoreSender } from './restore-sender.ts'
-import { levelProblems, LevelTooLow, transactionsIn } from './required-level.ts'
+import { levelProblems, transactionsIn, wideTimestampsIn } from './required-level.ts'
 
-const FINISHED_AT_ONCE = 8
+const FINISHED_AT_ONCE = 32
 
 export interface RoundOptions extends PieceReaderOptions {
   readonly cluster: Cluster
@@ -25,6 +25,8 @@ export interface RoundOptions extends PieceReaderOptions {
   /** So many bytes of the backup are in the cluster. */
   onBytes(bytes: number): void
   onTopic(aborted: readonly AbortedAtRestore[]): void
+  /** The topic stays as it is, still closed to clients. */
+  onFailure(failure: RestoreFailure): void
   onDelay(reason: string): void
 }
 
@@ -41,7 +43,8 @@ export class FilledRound {
   readonly #sender: RestoreSender
   readonly #finishing = new Limiter(FINISHED_AT_ONCE)
   readonly #over = Promise.withResolvers<void>()
-  #unfinished = 0
+  /** Neither complete nor failed. */
+  readonly #unfinished = new Set<string>()
 
   constructor(options: RoundOptions) {
     this.#options = options
@@ -54,13 +57,13 @@ export class FilledRound {
       },
       full: (partition) => this.#isFull(partition),
       delayed: ({ message }) => options.onDelay(message),
-      failed: (error) => this.end(error),
+      failed: (error, partition) => this.#fail(partition?.topic, error),
     })
     // Who runs it may not wait for it yet.
     this.#over.promise.catch(() => undefined)
   }
 
-  /** `begun`: an earlier run may have filled part of them. Throws what no other try changes, and what `end` was given. */
+  /** `begun`: an earlier run may have filled part of them. Throws what concerns all topics, and what `end` was given. */
   async run(
     topics: readonly ChosenTopic[],
     begun: ReadonlySet<ChosenTopic>,
@@ -70,11 +73,15 @@ export class FilledRound {
     for (const { name, formerId, partitions: count } of topics) {
       const partitions = Array.from({ length: count }, (_, partition) => {
         const place = placeKey({ topicId: formerId, partition })
-        return new FilledPartition({ topic: name, partition }, pieces.get(place))
+        return new FilledPartition(
+          { topic: name, partition },
+          pieces.get(place),
+          this.#options.level,
+        )
       })
       this.#topics.set(name, { name, formerId, partitions, left: count })
     }
-    this.#unfinished = this.#topics.size
+    for (const { name } of topics) this.#unfinished.add(name)
     const all = [...this.#topics.values()].flatMap(({ partitions }) => partitions)
     try {
       const { cluster } = this.#options
@@ -84,7 +91,11 @@ export class FilledRound {
       const names = new Set([...begun].map(({ name }) => name))
       await this.#findEnds(all.filter(({ topic }) => names.has(topic)))
       this.#reader
-        .read(all, (partition) => this.#send(partition))
+        .read(
+          all,
+          (partition) => this.#send(partition),
+          ({ topic }, error) => this.#fail(topic, error),
+        )
         .catch((error: unknown) => this.end(error))
       await this.#over.promise
     } finally {
@@ -97,13 +108,18 @@ export class FilledRound {
     this.#over.reject(reason)
   }
 
-  /** A backup process of version 0.2.0 that outlived its cluster's upgrade has not marked transactional pieces, so the plan missed them. */
+  /**
+   * The plan sees only the backup's index. That says nothing of timestamps, and a backup process of version 0.2.0 that outlived its
+   * cluster's upgrade has not marked transactional pieces.
+   */
   #send(partition: FilledPartition): void {
-    const { level } = this.#options
-    if (level < Level.TRANSACTIONS && partition.isTransactional) {
-      this.#sender.close()
-      throw new LevelTooLow(levelProblems([transactionsIn(partition.topic)], level).join('\n'))
-    }
+    const { topic, isTransactional, needsWideTimestamps } = partition
+    const requirements = [
+      ...(isTransactional ? [transactionsIn(topic)] : []),
+      ...(needsWideTimestamps ? [wideTimestampsIn(topic)] : []),
+    ]
+    const problems = levelProblems(requirements, this.#options.level)
+    if (problems.length > 0) return this.#fail(topic, new TopicNotRestored(problems.join('; ')))
     this.#sender.wake(partition)
   }
 
@@ -120,7 +136,7 @@ export class FilledRound {
 
   #isFull(partition: FilledPartition): void {
     const topic = this.#topics.get(partition.topic)
-    if (topic === undefined || this.#full.has(partition)) return
+    if (topic === undefined || partition.isAbandoned || this.#full.has(partition)) return
     this.#full.add(partition)
     topic.left -= 1
     if (topic.left === 0) this.#finishing.run(() => void this.#finish(topic))
@@ -130,12 +146,25 @@ export class FilledRound {
     const { cluster, positions, onTopic } = this.#options
     try {
       onTopic(await finishTopic(cluster, topic, positions))
-      this.#unfinished -= 1
-      if (this.#unfinished === 0) this.#over.resolve()
+      this.#settle(topic.name)
     } catch (error) {
-      this.end(error)
+      this.#fail(topic.name, error)
     } finally {
       this.#finishing.release()
     }
+  }
+
+  /** Gives up the topic, or the whole round if the error is not the topic's. */
+  #fail(name: string | undefined, error: unknown): void {
+    if (name === undefined || !isOfOneItem(error)) return this.end(error)
+    if (!this.#unfinished.has(name)) return
+    for (const one of this.#topics.get(name)!.partitions) this.#reader.release(one.abandon())
+    this.#options.onFailure({ what: `topic ${name}`, error })
+    this.#settle(name)
+  }
+
+  #settle(name: string): void {
+    this.#unfinished.delete(name)
+    if (this.#unfinished.size === 0) this.#over.resolve()
   }
 }

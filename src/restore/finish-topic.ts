@@ -9,9 +9,10 @@ import { findProducers } from '../client/transactions/admin-transactions.ts'
 import type { FilledPartition } from './filled-partition.ts'
 import type { GroupPositions } from './group-positions.ts'
 import { findMade, giveFree } from './made-topics.ts'
+import { TopicNotRestored } from './restore-failures.ts'
 
 /** A topic has something else than the backup. */
-export class DifferentTopic extends Error {
+class DifferentTopic extends TopicNotRestored {
   override readonly name = 'DifferentTopic'
 }
 
@@ -30,7 +31,7 @@ export interface AbortedAtRestore {
   readonly firstOffset: number
 }
 
-/** Idempotent. Returns the transactions that the release aborts. Throws DifferentTopic, KafkaError, RequestError. */
+/** Idempotent. Returns the transactions that the release aborts. Throws TopicNotRestored, KafkaError, RequestError. */
 export async function finishTopic(
   cluster: Cluster,
   { name, formerId, partitions }: FilledTopic,
@@ -40,7 +41,7 @@ export async function finishTopic(
   const made = (await findMade(cluster, [name])).get(name)
   if (made !== undefined && (made.formerId !== formerId || !made.isRestoring)) {
     throw new DifferentTopic(
-      `topic ${name} was re-created or lost its chronik.restoring config: run the restore again for the other topics`,
+      `topic ${name} was re-created or lost its chronik.restoring config during the restore`,
     )
   }
   const begun = partitions.filter(({ logStart }) => logStart > 0)

@@ -4,6 +4,7 @@ import { alterConfig, describeConfig } from '../client/admin-configs.ts'
 import { KafkaError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { MetadataState } from '../controller/metadata-state.ts'
+import { sideBySide } from './side-by-side.ts'
 
 /** Idempotent. Returns the number of configs that it set, and adds the others to `leftOut`. Throws KafkaError, RequestError. */
 export async function restoreGroupConfigs(
@@ -12,7 +13,7 @@ export async function restoreGroupConfigs(
   leftOut: string[],
 ): Promise<number> {
   let count = 0
-  for (const [group, configs] of groupConfigs) {
+  await sideBySide(groupConfigs, async ([group, configs]) => {
     const resource = { type: 'group', name: group } as const
     const set = (await describeConfig(cluster, resource)).filter(({ isDefault }) => !isDefault)
     const there = new Map(set.map(({ name, value }) => [name, value]))
@@ -28,14 +29,14 @@ export async function restoreGroupConfigs(
     // Together first, because some are valid only beside another. This cluster's limits may refuse a single one.
     if (missing.length === 0 || (await refusalOf(missing)) === undefined) {
       count += missing.length
-      continue
+      return
     }
     for (const [name, value] of missing) {
       const refusal = await refusalOf([[name, value]])
       if (refusal === undefined) count += 1
       else leftOut.push(`${name}=${value}: ${refusal}`)
     }
-  }
+  })
   return count
 }
 

@@ -10,6 +10,8 @@ import { resetShareOffsets } from '../client/share/admin-share-offsets.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import type { ChosenTopic } from './chosen-topics.ts'
+import { TopicNotRestored } from './restore-failures.ts'
+import { sideBySide } from './side-by-side.ts'
 
 /** One group's offsets in one topic. */
 interface TopicOffsets extends Pick<OffsetsOfGroup, 'group' | 'isShareGroup'> {
@@ -26,6 +28,8 @@ const REFUSALS: ReadonlyMap<number, string> = new Map([
   [ErrorCode.NON_EMPTY_GROUP, 'has active members'],
   [ErrorCode.GROUP_ID_NOT_FOUND, 'is another type of group in this cluster'],
 ])
+
+const ERRORS_SHOWN = 10
 
 /** Throws ObjectStoreError. */
 export async function* offsetsOfTopics(
@@ -72,27 +76,39 @@ export class GroupPositions {
     return this.#restored.size
   }
 
-  /** `ends`: the log end offsets of the topic's partitions. Throws KafkaError, RequestError. */
+  /**
+   * `ends`: the log end offsets of the topic's partitions. Throws RequestError, and TopicNotRestored once the other groups have their
+   * offsets: a group that was let in without its own would skip records or read them all again.
+   */
   async restore(topic: string, ends: readonly number[]): Promise<void> {
-    for (const { group, isShareGroup, partitions } of this.#byTopic.get(topic) ?? []) {
-      // The leader epochs are another cluster's, so none is sent. An offset beyond the log end, which backups of version 0.2.0 can have,
-      // would reset the group.
-      const offsets = partitions.map(({ partition, offset, metadata }) => ({
-        ...{ topic, partition, metadata },
-        offset: Math.min(offset, ends[partition] ?? 0),
-      }))
-      const coordinator = this.#coordinators.get(group) ?? new Coordinator(this.#cluster, group)
-      this.#coordinators.set(group, coordinator)
-      try {
-        const { requestTimeoutMs } = this.#cluster
-        if (isShareGroup) await resetShareOffsets(this.#cluster, group, offsets)
-        else await commitOffsets(coordinator, group, offsets, NO_MEMBER, requestTimeoutMs)
-        this.#restored.add(group)
-      } catch (error) {
-        const reason = error instanceof KafkaError ? REFUSALS.get(error.code) : undefined
-        if (reason === undefined) throw error
-        this.refused.set(group, reason)
-      }
-    }
+    const errors: string[] = []
+    await sideBySide(
+      this.#byTopic.get(topic) ?? [],
+      async ({ group, isShareGroup, partitions }) => {
+        // The leader epochs are another cluster's, so none is sent. An offset beyond the log end, which backups of version 0.2.0 can have,
+        // would reset the group.
+        const offsets = partitions.map(({ partition, offset, metadata }) => ({
+          ...{ topic, partition, metadata },
+          offset: Math.min(offset, ends[partition] ?? 0),
+        }))
+        const coordinator = this.#coordinators.get(group) ?? new Coordinator(this.#cluster, group)
+        this.#coordinators.set(group, coordinator)
+        try {
+          const { requestTimeoutMs } = this.#cluster
+          if (isShareGroup) await resetShareOffsets(this.#cluster, group, offsets)
+          else await commitOffsets(coordinator, group, offsets, NO_MEMBER, requestTimeoutMs)
+          this.#restored.add(group)
+        } catch (error) {
+          // A coordinator that stayed unavailable would cost every further group the same time.
+          if (!(error instanceof KafkaError) || error.retriable) throw error
+          const reason = REFUSALS.get(error.code)
+          if (reason === undefined) errors.push(error.message)
+          else this.refused.set(group, reason)
+        }
+      },
+    )
+    if (errors.length === 0) return
+    const more = errors.length > ERRORS_SHOWN ? [`and ${errors.length - ERRORS_SHOWN} more`] : []
+    throw new TopicNotRestored([...errors.toSorted().slice(0, ERRORS_SHOWN), ...more].join('; '))
   }
 }

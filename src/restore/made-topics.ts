@@ -11,6 +11,8 @@ import { incrementalAlterConfigs } from '../protocol/messages/incremental-alter-
 import { type ChosenTopic, RESTORED_FROM, RESTORING } from './chosen-topics.ts'
 
 const AT_ONCE = 100
+/** The controller has one timeout for all that a request creates. */
+const PARTITIONS_AT_ONCE = 1_000
 const TOPIC = 2
 const DELETE = 1
 
@@ -28,17 +30,22 @@ export async function findMade(
 ): Promise<ReadonlyMap<string, MadeTopic>> {
   const made = new Map<string, MadeTopic>()
   for (const some of pieces(names)) {
-    const { results } = await atController(cluster, true, (connection) =>
-      connection.request(describeConfigs, () => ({
+    const results = await atController(cluster, true, async (connection) => {
+      const response = await connection.request(describeConfigs, () => ({
         resources: some.map((resourceName) => ({
           ...{ resourceType: TOPIC, resourceName },
           configurationKeys: [RESTORED_FROM, RESTORING],
         })),
-      })),
-    )
-    for (const { resourceName, errorCode, errorMessage, configs } of results) {
-      if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue
-      throwIfError(errorCode, `configuration of topic ${resourceName}`, errorMessage)
+      }))
+      const found = response.results.filter(
+        (one) => one.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+      )
+      for (const { resourceName, errorCode, errorMessage } of found) {
+        throwIfError(errorCode, `configuration of topic ${resourceName}`, errorMessage)
+      }
+      return found
+    })
+    for (const { resourceName, configs } of results) {
       const valueOf = (key: string): string => configs.find(({ name }) => name === key)?.value ?? ''
       const isRestoring = valueOf(RESTORING) === 'true'
       made.set(resourceName, { formerId: valueOf(RESTORED_FROM), isRestoring })
@@ -59,7 +66,9 @@ export async function makeTopics(
   validateOnly = false,
 ): Promise<readonly RefusedCreation[]> {
   const refusals: RefusedCreation[] = []
-  for (const some of pieces(topics)) refusals.push(...(await makeSome(cluster, some, validateOnly)))
+  for (const some of pieces(topics, ({ partitions }) => partitions)) {
+    refusals.push(...(await makeSome(cluster, some, validateOnly)))
+  }
   return refusals
 }
 
@@ -115,12 +124,27 @@ export async function forgetOrigins(cluster: Cluster, names: readonly string[]):
         validateOnly: false,
       }))
       for (const { resourceName, errorCode, errorMessage } of responses) {
+        if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue
         throwIfError(errorCode, `configs of topic ${resourceName}`, errorMessage)
       }
     })
   }
 }
 
-function* pieces<T>(all: readonly T[]): Generator<readonly T[]> {
-  for (let i = 0; i < all.length; i += AT_ONCE) yield all.slice(i, i + AT_ONCE)
+function* pieces<T>(
+  all: readonly T[],
+  partitionsOf: (one: T) => number = () => 0,
+): Generator<readonly T[]> {
+  let some: T[] = []
+  let partitions = 0
+  for (const one of all) {
+    partitions += partitionsOf(one)
+    if (some.length === AT_ONCE || (some.length > 0 && partitions > PARTITIONS_AT_ONCE)) {
+      yield some
+      some = []
+      partitions = partitionsOf(one)
+    }
+    some.push(one)
+  }
+  if (some.length > 0) yield some
 }

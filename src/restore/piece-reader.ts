@@ -4,7 +4,7 @@
 import { crc32c } from '../base/crc32c.ts'
 import type { PlacedPiece } from '../backup/open-backup.ts'
 import { readRange } from '../backup/open-backup.ts'
-import { damaged } from '../backup/object-end.ts'
+import { damaged, isBackupDamage } from '../backup/object-end.ts'
 import { Waiting } from '../backup/waiting.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import type { FilledPartition } from './filled-partition.ts'
@@ -49,10 +49,11 @@ export class PieceReader {
     this.#changed.wake()
   }
 
-  /** Gives each partition what it misses, and calls back when one got something. Throws ObjectStoreError. */
+  /** Gives each partition what it misses, and calls back when one got something, or can't. Throws ObjectStoreError. */
   async read(
     partitions: readonly FilledPartition[],
     onTaken: (partition: FilledPartition) => void,
+    onDamaged: (partition: FilledPartition, error: Error) => void,
   ): Promise<void> {
     const left = new Map(partitions.map((one) => [one, one.missing.length]))
     const end = (partition: FilledPartition): void => {
@@ -64,11 +65,18 @@ export class PieceReader {
       []
     const give = async (): Promise<void> => {
       const { range, bytes } = reads.shift()!
-      const content = await bytes
+      const content = await bytes.catch((error: unknown) => {
+        if (isBackupDamage(error)) return error
+        throw error
+      })
       const start = range[0]!.piece.at
       for (const { piece, partition } of range) {
-        const own = content.subarray(piece.at - start, piece.at - start + piece.bytes)
-        if (crc32c(own) !== piece.crc) throw damaged(piece.object)
+        const own = content instanceof Error ? content : checked(content, piece, start)
+        if (own instanceof Error) onDamaged(partition, own)
+        if (own instanceof Error || partition.isAbandoned) {
+          this.release(piece.bytes)
+          continue
+        }
         partition.take(piece, own)
         const count = left.get(partition)! - 1
         left.set(partition, count)
@@ -77,6 +85,7 @@ export class PieceReader {
       }
     }
     for (const range of rangesOf(partitions)) {
+      if (range.every(({ partition }) => partition.isAbandoned)) continue
       const bytes = range.reduce((sum, { piece }) => sum + piece.bytes, 0)
       const hasRoom = (): boolean =>
         this.#isClosed || this.#held === 0 || this.#held + bytes <= this.#options.memoryBytes
@@ -98,6 +107,12 @@ export class PieceReader {
     const place = { from: first.at, to: last.at + last.bytes }
     return persist(() => readRange(store, first.object, place))
   }
+}
+
+/** `content` begins at `start` of the piece's object. */
+function checked(content: Uint8Array, piece: PlacedPiece, start: number): Uint8Array | Error {
+  const own = content.subarray(piece.at - start, piece.at - start + piece.bytes)
+  return crc32c(own) === piece.crc ? own : damaged(piece.object)
 }
 
 /** In the order in which the backup was written, which is that of each partition's pieces too. */

@@ -38,8 +38,8 @@ export interface SenderHost<P, Result> {
   settle(partition: P, cut: CutBatches, result: Result | undefined): boolean
   /** A node does not know the partition's topic, perhaps not yet. */
   missing?(partition: P): void
-  /** An error that no retry can fix. */
-  failed(error: unknown): void
+  /** An error that no retry can fix. `partition`: it concerns only this one, which is not sent until it is woken again. */
+  failed(error: unknown, partition?: P): void
 }
 
 class NextRequest<P extends Sendable> {
@@ -130,11 +130,12 @@ export class RecordSender<P extends Sendable, Result> {
       try {
         request.add(partition, this.#host.partitionBytes)
       } catch (error) {
-        this.#host.failed(error)
-        return
+        this.#ready.delete(partition)
+        this.#host.failed(error, partition)
+        if (this.#isClosed) return
       }
     }
-    for (const { node, sent } of requests.values()) void this.#send(node, sent)
+    for (const { node, sent } of requests.values()) if (sent.length > 0) void this.#send(node, sent)
     if (leaderless.size > 0) this.#look([...leaderless])
   }
 
@@ -209,10 +210,9 @@ export class RecordSender<P extends Sendable, Result> {
   async #refresh(names: readonly string[]): Promise<void> {
     try {
       const { topics } = await this.#host.cluster.refresh(names)
-      const gone = topics.find(
-        ({ errorCode }) => errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-      )
-      if (gone !== undefined) this.#missing(gone.name)
+      for (const { name, errorCode } of topics) {
+        if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) this.#missing(name)
+      }
     } catch (error) {
       if (!this.#isClosed && !(error instanceof RequestError)) this.#host.failed(error)
     }

@@ -34,6 +34,11 @@ export const transactionsIn = (topic: string): Requirement => ({
   what: `the transactional records of topic ${topic}`,
 })
 
+export const wideTimestampsIn = (topic: string): Requirement => ({
+  level: Level.WIDE_TIMESTAMPS,
+  what: `the timestamps beyond ±2^53 of topic ${topic}`,
+})
+
 /** `groupConfigs`: the number of groups whose configs are restored. Throws ObjectStoreError. */
 export async function requirementsOf(
   backup: Pick<OpenBackup, 'pieces' | 'committedOffsets'>,
@@ -69,9 +74,4 @@ export function levelProblems(requirements: readonly Requirement[], level: numbe
     ...unmet.map((one) => `${one.what} need feature level ${one.level}`),
     `this cluster is at feature level ${level}: upgrade all its nodes, run "chronik cluster upgrade", and restore again`,
   ]
-}
-
-/** The restore met something that the backup's index did not announce, and that the cluster can't take. */
-export class LevelTooLow extends Error {
-  override readonly name = 'LevelTooLow'
 }

@@ -19,6 +19,7 @@ import {
 import { EffectiveConfigs } from './effective-configs.ts'
 import { findMade, makeTopics } from './made-topics.ts'
 import { type PlanWarning, warningsOf } from './plan-warnings.ts'
+import { authorizationProblems, limitProblems } from './preflight.ts'
 import { levelOfCluster, levelProblems, requirementsOf } from './required-level.ts'
 import { type RecordBytes, recordBytes } from './topic-rounds.ts'
 
@@ -67,6 +68,8 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
   const metadata = await backup.metadata(sealer)
   const { requestTimeoutMs: timeoutMs } = cluster
   const there = await retrying(cluster, { timeoutMs }, () => cluster.refresh('all'))
+  const denied = await authorizationProblems(cluster)
+  if (denied.length > 0) throw new RestoreRefused(denied)
   // Metadata lists only the nodes that are up, and replicas are placed on the others too.
   const placed = there.topics.flatMap(({ partitions }) => partitions.flatMap((one) => one.replicas))
   const brokers = new Set([...there.nodes.map(({ id }) => id), ...placed]).size
@@ -92,6 +95,7 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
   const level = await levelOfCluster(cluster)
   const groupConfigs = options.topics === undefined ? metadata.groupConfigs.size : 0
   const requirements = await requirementsOf(backup, [...begun, ...wanted], groupConfigs)
+  const clusterWide = options.topics === undefined ? metadata.brokerConfigs.get('') : undefined
   const reasons = [
     ...levelProblems(requirements, level),
     ...conflicts,
@@ -99,6 +103,7 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
       ? []
       : skipped.map((topic) => `topic ${topic.name} already exists: ${remedyFor(topic)}`)),
     ...refusals,
+    ...(await limitProblems(cluster, there, wanted, clusterWide)),
   ]
   if (reasons.length > 0) throw new RestoreRefused(reasons)
   const own = new Set([...begun, ...complete].map(({ name }) => name))

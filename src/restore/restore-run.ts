@@ -20,6 +20,8 @@ import type { AbortedAtRestore } from './finish-topic.ts'
 import { restoreGroupConfigs } from './group-configs.ts'
 import { GroupPositions } from './group-positions.ts'
 import { forgetOrigins, makeTopics } from './made-topics.ts'
+import { missingRecords } from './preflight.ts'
+import type { RestoreFailure } from './restore-failures.ts'
 import { planRestore, type RestorePlan } from './restore-plan.ts'
 import { roundsOf } from './topic-rounds.ts'
 
@@ -37,6 +39,18 @@ const MEMORY_BYTES = 128 * 1024 * 1024
 /** Somebody ended it. */
 export class RestoreEnded extends Error {
   override readonly name = 'RestoreEnded'
+}
+
+/** Everything else was restored. Another run tries the rest again. */
+export class RestoreIncomplete extends Error {
+  override readonly name = 'RestoreIncomplete'
+  readonly restored: RestoredCluster
+  readonly failures: readonly RestoreFailure[]
+  constructor(restored: RestoredCluster, failures: readonly RestoreFailure[]) {
+    super(failures.map(({ what, error }) => `${what}: ${error.message}`).join('\n'))
+    this.restored = restored
+    this.failures = failures
+  }
 }
 
 export interface RestoredCluster {
@@ -67,6 +81,7 @@ export class RestoreRun {
   readonly #options: RestoreOptions
   readonly #persisting: Persisting
   readonly #aborted: AbortedAtRestore[] = []
+  readonly #failures: RestoreFailure[] = []
   #round: FilledRound | undefined
   #reason: RestoreEnded | undefined
   #topicsDone = 0
@@ -94,7 +109,12 @@ export class RestoreRun {
     return planRestore(this.#options)
   }
 
-  /** Does it. What fails for good, or `end`, leaves it to be started again. Throws as `plan`, DamagedPiece and LevelTooLow. */
+  /** For a dry run: the topics that `run` would fail, as far as that is known without reading records. Throws ObjectStoreError. */
+  expectedFailures({ begun, missing }: RestorePlan): Promise<readonly RestoreFailure[]> {
+    return missingRecords(this.#options.store, this.#options.backup, [...begun, ...missing])
+  }
+
+  /** Does it. What fails for good, or `end`, leaves it to be started again. Throws as `plan`, and RestoreIncomplete. */
   async run(plan: RestorePlan): Promise<RestoredCluster> {
     const { cluster, backup, topics: names } = this.#options
     const { metadata, missing, begun, complete } = plan
@@ -111,29 +131,30 @@ export class RestoreRun {
       missing.map((topic) => withConfigs(topic, effective.pinned(topic))),
     )
     // A producer that is still running may have auto-created a topic since the plan was made.
-    const fatal = refusals.find(
-      ({ error }) => names !== undefined || error.error !== 'TOPIC_ALREADY_EXISTS',
-    )
-    if (fatal !== undefined) throw fatal.error
+    const taken = new Set<string>()
+    for (const { topic, error } of refusals) {
+      if (names === undefined && error.error === 'TOPIC_ALREADY_EXISTS') taken.add(topic.name)
+      else this.#failures.push({ what: `topic ${topic.name}`, error })
+    }
     // After the topics, which a config may name, and before clients can authenticate and join the groups.
     const groupsLeftOut: string[] = []
     const groupConfigs =
       names === undefined ? await restoreGroupConfigs(cluster, metadata, groupsLeftOut) : 0
     const settings =
-      configs === undefined ? undefined : await restoreAccess(cluster, metadata, configs)
-    const taken = new Set(refusals.map(({ topic }) => topic.name))
-    const topics = [...begun, ...missing.filter(({ name }) => !taken.has(name))]
+      configs === undefined
+        ? undefined
+        : await restoreAccess(cluster, metadata, configs, this.#failures)
+    const refusedNames = new Set(refusals.map(({ topic }) => topic.name))
+    const topics = [...begun, ...missing.filter(({ name }) => !refusedNames.has(name))]
     this.#topics = topics.length
     const positions = await GroupPositions.of(backup, cluster, topics)
     for (const round of roundsOf(topics, plan.bytes)) await this.#fill(round, plan, positions)
-    await forgetOrigins(
-      cluster,
-      [...topics, ...complete].map(({ name }) => name),
-    )
+    const failed = new Set(this.#failures.map(({ what }) => what))
+    const done = topics.filter(({ name }) => !failed.has(`topic ${name}`))
     const { refused } = positions
-    return {
-      topics: topics.length,
-      partitions: topics.reduce((sum, one) => sum + one.partitions, 0),
+    const restored = {
+      topics: done.length,
+      partitions: done.reduce((sum, one) => sum + one.partitions, 0),
       bytes: this.#bytes,
       groups: positions.restored,
       groupConfigs,
@@ -150,6 +171,13 @@ export class RestoreRun {
         ...Array.from(refused, ([group, reason]) => `offsets of group ${group}, which ${reason}`),
       ],
     }
+    // The next run recognizes the complete topics by their origins.
+    if (this.#failures.length > 0) throw new RestoreIncomplete(restored, this.#failures)
+    await forgetOrigins(
+      cluster,
+      [...topics, ...complete].map(({ name }) => name),
+    )
+    return restored
   }
 
   /** It fails with RestoreEnded, and can be started again. */
@@ -172,6 +200,7 @@ export class RestoreRun {
         this.#bytes += bytes
         if (bytes > 0) this.#delay = undefined
       },
+      onFailure: (failure) => void this.#failures.push(failure),
       onDelay: (reason) => void (this.#delay = reason),
       onTopic: (aborted) => {
         this.#topicsDone += 1

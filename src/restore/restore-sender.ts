@@ -23,8 +23,8 @@ interface RestoreHost {
   full(partition: FilledPartition): void
   /** A write failed with a retriable error. */
   delayed(error: KafkaError): void
-  /** An error that no retry can fix. */
-  failed(error: unknown): void
+  /** An error that no retry can fix. `partition`: it concerns only this one. */
+  failed(error: unknown, partition?: FilledPartition): void
 }
 
 type Result = ResponseOf<typeof produce>['responses'][number]['partitionResponses'][number]
@@ -51,9 +51,10 @@ export class RestoreSender {
             `restore ${partition.topic}`,
             'the topic was deleted during the restore',
           ),
+          partition,
         )
       },
-      failed: (error) => host.failed(error),
+      failed: (error, partition) => host.failed(error, partition),
     })
   }
 
@@ -109,7 +110,7 @@ export class RestoreSender {
     const hasTimedOut = this.#hasTimedOut(partition)
     // A leader that does not know yet that it was replaced may have a shorter log.
     const mayPass = code === ErrorCode.OFFSET_OUT_OF_RANGE || code === ErrorCode.CORRUPT_MESSAGE
-    if (mayPass ? hasTimedOut : !error.retriable) this.#host.failed(error)
+    if (mayPass ? hasTimedOut : !error.retriable) this.#host.failed(error, partition)
     else this.#host.delayed(error)
     return false
   }

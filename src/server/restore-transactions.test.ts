@@ -97,7 +97,10 @@ test('a restore keeps what was decided, aborts and lists what was open, and need
     for (const piece of pieces) Object.assign(piece, { isTransactional: false })
   }
   backup.pieces = () => Promise.resolve(marked)
-  await assert.rejects(restore(older, store, { topics: ['out'], backup }), { name: 'LevelTooLow' })
+  await assert.rejects(restore(older, store, { topics: ['out'], backup }), {
+    name: 'RestoreIncomplete',
+    message: /^topic out: the transactional records .* need feature level 8/,
+  })
 })
 
 test('consumer groups, share groups and group configs continue in the restored cluster', async () => {

@@ -6,9 +6,7 @@ import { Failure, usage } from '../../base/failure.ts'
 import { wholeNumber } from '../../base/given-values.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import { RESTORED_FROM, RESTORING, type TopicChoice } from '../../restore/chosen-topics.ts'
-import { DamagedPiece } from '../../restore/batch-cut.ts'
-import { DifferentTopic } from '../../restore/finish-topic.ts'
-import { LevelTooLow } from '../../restore/required-level.ts'
+import { isDamagedCopy, type RestoreFailure } from '../../restore/restore-failures.ts'
 import { RestoreRefused } from '../../restore/restore-plan.ts'
 import type { RestoreOptions, RestoreRun } from '../../restore/restore-run.ts'
 import { WrongKey } from '../../security/sealed.ts'
@@ -111,18 +109,31 @@ async function restoreWith(
   isDryRun: boolean,
 ): Promise<void> {
   // Loaded only by this command.
-  const { RestoreRun, RestoreEnded } = await import('../../restore/restore-run.ts')
+  const { RestoreRun, RestoreEnded, RestoreIncomplete } =
+    await import('../../restore/restore-run.ts')
   const { sealer, backup, topics } = options
   const restore = new RestoreRun(options)
   const off = world.onStop(() => restore.end())
+  let failures: readonly RestoreFailure[] = []
   try {
     const plan = await restore.plan()
     const lacksKey = sealer === undefined && backup.hasSecrets && topics === undefined
     const users = lacksKey ? ["users' credentials, because no --key-file was given"] : []
-    if (isDryRun) return await world.output.write(planText(plan, users))
-    const quiet = sayNowAndThen(world, restore)
-    const restored = await restore.run(plan).finally(quiet)
-    await world.output.write(summaryText(restored, plan, users))
+    if (isDryRun) {
+      await world.output.write(planText(plan, users))
+      failures = await restore.expectedFailures(plan)
+    } else {
+      const quiet = sayNowAndThen(world, restore)
+      const restored = await restore
+        .run(plan)
+        .catch((error: unknown) => {
+          if (!(error instanceof RestoreIncomplete)) throw error
+          failures = error.failures
+          return error.restored
+        })
+        .finally(quiet)
+      await world.output.write(summaryText(restored, plan, users))
+    }
   } catch (error) {
     const cause = { cause: error }
     // A resumed restore does not look at the topics that this one completed.
@@ -134,18 +145,24 @@ async function restoreWith(
     if (error instanceof RestoreEnded) {
       throw new Failure('the restore is incomplete: run the same command again to resume it', cause)
     }
-    if (error instanceof DamagedPiece) throw new DamagedCopy(error.message, cause)
-    if (
-      error instanceof WrongKey ||
-      error instanceof DifferentTopic ||
-      error instanceof LevelTooLow
-    ) {
-      throw new Failure(error.message, cause)
-    }
+    if (error instanceof WrongKey) throw new Failure(error.message, cause)
     throw error
   } finally {
     off()
   }
+  if (failures.length > 0) throw errorOf(failures, isDryRun)
+}
+
+function errorOf(failures: readonly RestoreFailure[], isDryRun: boolean): Error {
+  const heading = isDryRun
+    ? 'the restore would be incomplete:'
+    : 'the restore is incomplete, and unfinished topics stay closed to producers and groups. Fix these errors and run it again:'
+  const message = [heading, ...failures.map(({ what, error }) => `${what}: ${error.message}`)].join(
+    '\n',
+  )
+  return failures.some(({ error }) => isDamagedCopy(error))
+    ? new DamagedCopy(message)
+    : new Failure(message)
 }
 
 /** For each requested topic that the backup lacks: the `--at` that still has it. */

@@ -1,0 +1,77 @@
+// What would stop a restore halfway, although the cluster validates each of its topics: found before anything is changed.
+
+import { listAll } from '../backup/lists.ts'
+import type { OpenBackup } from '../backup/open-backup.ts'
+import { describeConfig } from '../client/admin-configs.ts'
+import { atController } from '../client/admin-topics.ts'
+import { throwIfError } from '../client/client-error.ts'
+import type { Cluster, ClusterInfo } from '../client/cluster.ts'
+import { SCHEMAS_TOPIC } from '../controller/internal-topics.ts'
+import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
+import { describeCluster } from '../protocol/messages/describe-cluster.ts'
+import { AclOperation } from '../security/rights.ts'
+import type { ChosenTopic } from './chosen-topics.ts'
+import type { RestoreFailure } from './restore-failures.ts'
+
+/** Throws KafkaError, RequestError. */
+export function authorizationProblems(cluster: Cluster): Promise<readonly string[]> {
+  return atController(cluster, true, async (connection) => {
+    const response = await connection.request(describeCluster, () => ({
+      includeClusterAuthorizedOperations: true,
+    }))
+    throwIfError(response.errorCode, 'describing the cluster', response.errorMessage)
+    if ((response.clusterAuthorizedOperations & (1 << AclOperation.alter)) !== 0) return []
+    return ['a restore needs the Alter ACL on the cluster: run it as one of the super.users']
+  })
+}
+
+/** `restoredConfigs`: the cluster-wide configs that the restore sets before it creates topics. Throws KafkaError, RequestError. */
+export async function limitProblems(
+  cluster: Cluster,
+  there: ClusterInfo,
+  wanted: readonly ChosenTopic[],
+  restoredConfigs: ReadonlyMap<string, string> | undefined,
+): Promise<readonly string[]> {
+  const node = there.nodes.find(({ id }) => id === there.controllerId) ?? there.nodes[0]
+  if (wanted.length === 0 || node === undefined) return []
+  const configs = await describeConfig(cluster, { type: 'broker', name: String(node.id) })
+  const sizes = [
+    ...there.topics.filter(({ internal }) => !internal).map((one) => one.partitions.length),
+    ...wanted.filter(({ name }) => name !== SCHEMAS_TOPIC).map((one) => one.partitions),
+  ]
+  const totals = { topics: sizes.length, partitions: sizes.reduce((sum, one) => sum + one, 0) }
+  return Object.entries(totals).flatMap(([what, total]) => {
+    const name = `chronik.${what}.max`
+    const own = configs.find((config) => config.name === name)
+    const isDynamic = own?.source === 'default of all nodes' || own?.source === 'node'
+    const max = Number(
+      (isDynamic ? undefined : restoredConfigs?.get(name)) ?? own?.value ?? Infinity,
+    )
+    return total > max
+      ? [
+          `the cluster would have ${total} ${what}, but ${name} is ${max}: raise it, or choose topics with --topic`,
+        ]
+      : []
+  })
+}
+
+/** The topics with records in an object that the store lacks, or has shorter than they need. Throws ObjectStoreError. */
+export async function missingRecords(
+  store: Pick<ObjectStore, 'list'>,
+  backup: Pick<OpenBackup, 'pieces' | 'chunkFolder'>,
+  topics: readonly ChosenTopic[],
+): Promise<readonly RestoreFailure[]> {
+  const sizes = new Map<string, number>()
+  for await (const { name, bytes } of listAll(store, backup.chunkFolder)) sizes.set(name, bytes)
+  const partitions = await backup.pieces(new Set(topics.map(({ formerId }) => formerId)))
+  const byTopic = Map.groupBy(partitions.values(), ({ topicId }) => topicId)
+  return topics.flatMap(({ name, formerId }) => {
+    const lacking = (byTopic.get(formerId) ?? [])
+      .flatMap(({ pieces }) => pieces)
+      .find(({ object, at, bytes }) => (sizes.get(object) ?? 0) < at + bytes)
+    if (lacking === undefined) return []
+    const problem = sizes.has(lacking.object) ? 'is truncated' : 'is missing'
+    const error = new ObjectStoreError('corrupt', `${lacking.object} ${problem}`)
+    return [{ what: `topic ${name}`, error }]
+  })
+}
