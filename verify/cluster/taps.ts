@@ -1,8 +1,9 @@
 // TCP taps between clients and nodes: clients are told that each node is at its tap, which passes on every byte, a little later, and
-// shows whole requests and answers to somebody who watches.
+// shows whole requests and answers to somebody who watches. With lines, the bytes pass through a slow network.
 
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { FrameSplitter } from '../../src/protocol/frames.ts'
+import type { Receiver, SlowLine } from './slow-line.ts'
 
 /** As between distant places: so several batches are under way, though few records come. */
 const DELAY_MS = 40
@@ -20,17 +21,30 @@ export interface TapPorts {
   tapPort(id: number): number
 }
 
+export interface TapLines {
+  readonly toNodes: SlowLine
+  readonly toClients: SlowLine
+}
+
 export class Taps {
   readonly #ids: readonly number[]
   readonly #ports: TapPorts
-  readonly #watch: (node: number) => Watcher
+  readonly #watch: ((node: number) => Watcher) | undefined
+  readonly #lines: TapLines | undefined
   readonly #servers: Server[] = []
   readonly #sockets = new Set<Socket>()
 
-  constructor(ids: readonly number[], ports: TapPorts, watch: (node: number) => Watcher) {
+  /** Without `watch`, any protocol may pass. */
+  constructor(
+    ids: readonly number[],
+    ports: TapPorts,
+    watch: ((node: number) => Watcher) | undefined,
+    lines?: TapLines,
+  ) {
     this.#ids = ids
     this.#ports = ports
     this.#watch = watch
+    this.#lines = lines
   }
 
   async open(): Promise<void> {
@@ -39,6 +53,8 @@ export class Taps {
 
   async close(): Promise<void> {
     for (const socket of this.#sockets) socket.destroy()
+    this.#lines?.toNodes.close()
+    this.#lines?.toClients.close()
     await Promise.all(
       this.#servers.map((server) => new Promise((resolve) => server.close(resolve))),
     )
@@ -55,24 +71,35 @@ export class Taps {
 
   #join(id: number, client: Socket): void {
     const node = connect({ port: this.#ports.kafkaPort(id), host: '127.0.0.1', noDelay: true })
-    const watcher = this.#watch(id)
+    this.#pass(client, node, this.#lines?.toNodes)
+    this.#pass(node, client, this.#lines?.toClients)
+    const watcher = this.#watch?.(id)
+    if (watcher === undefined) return
     client.once('close', () => watcher.onEnd())
-    this.#pass(client, node, (frame) => watcher.onRequest(frame))
-    this.#pass(node, client, (frame) => watcher.onAnswer(frame))
+    showFrames(client, (frame) => watcher.onRequest(frame))
+    showFrames(node, (frame) => watcher.onAnswer(frame))
   }
 
-  #pass(from: Socket, to: Socket, show: (frame: Uint8Array) => void): void {
-    const frames = new FrameSplitter({ frameBytesMax: FRAME_BYTES_MAX })
+  #pass(from: Socket, to: Socket, line: SlowLine | undefined): void {
+    const receive: Receiver = (bytes) => void (bytes === null ? to.destroySoon() : to.write(bytes))
+    const send: Receiver = (bytes) => {
+      if (line === undefined) setTimeout(() => receive(bytes), DELAY_MS)
+      else line.send(receive, bytes)
+    }
     this.#sockets.add(from)
-    from.on('data', (chunk: Buffer) => {
-      for (const frame of frames.push(chunk)) show(frame)
-      setTimeout(() => to.write(chunk), DELAY_MS)
-    })
+    from.on('data', send)
     from.on('error', () => undefined) // `close` follows
     from.on('close', () => {
       this.#sockets.delete(from)
       // After the last bytes.
-      setTimeout(() => to.destroySoon(), DELAY_MS)
+      send(null)
     })
   }
+}
+
+function showFrames(from: Socket, show: (frame: Uint8Array) => void): void {
+  const frames = new FrameSplitter({ frameBytesMax: FRAME_BYTES_MAX })
+  from.on('data', (chunk: Buffer) => {
+    for (const frame of frames.push(chunk)) show(frame)
+  })
 }

@@ -1,0 +1,66 @@
+// One direction of a slow network, which all connections through it share. It buffers without limit, so a sender sees no backpressure and
+// can't tell how far its bytes have come.
+
+const TICK_MS = 10
+const PACKET_BYTES = 1460
+
+export interface LineQuality {
+  /** One way. */
+  readonly latencyMs: number
+  readonly bitsPerSecond: number
+}
+
+/** The bytes of one connection. Null is its end. */
+export type Receiver = (bytes: Uint8Array | null) => void
+
+export class SlowLine {
+  readonly #quality: LineQuality
+  /** In the order in which they get their next packet. */
+  readonly #queues = new Map<Receiver, (Uint8Array | null)[]>()
+  #isRunning = false
+
+  constructor(quality: LineQuality) {
+    this.#quality = quality
+  }
+
+  send(receiver: Receiver, bytes: Uint8Array | null): void {
+    const queue = this.#queues.get(receiver) ?? []
+    queue.push(bytes)
+    this.#queues.set(receiver, queue)
+    if (!this.#isRunning) this.#run(performance.now())
+  }
+
+  close(): void {
+    this.#queues.clear()
+  }
+
+  #run(sinceMs: number): void {
+    const quality = this.#quality
+    this.#isRunning = this.#queues.size > 0
+    if (!this.#isRunning) return
+    setTimeout(() => {
+      const nowMs = performance.now()
+      const packets = this.#take(((nowMs - sinceMs) * quality.bitsPerSecond) / 8000)
+      setTimeout(() => packets.forEach(([receiver, bytes]) => receiver(bytes)), quality.latencyMs)
+      this.#run(nowMs)
+    }, TICK_MS)
+  }
+
+  /** A packet of each connection in turn. */
+  #take(bytesMax: number): (readonly [Receiver, Uint8Array | null])[] {
+    const packets: (readonly [Receiver, Uint8Array | null])[] = []
+    let left = Math.floor(bytesMax)
+    for (const [receiver, queue] of this.#queues) {
+      if (left <= 0) break
+      const first = queue.shift() ?? null
+      const packet = first?.subarray(0, Math.min(left, PACKET_BYTES)) ?? null
+      const length = packet?.length ?? 0
+      if (first !== null && length < first.length) queue.unshift(first.subarray(length))
+      packets.push([receiver, packet])
+      left -= length
+      this.#queues.delete(receiver)
+      if (queue.length > 0) this.#queues.set(receiver, queue)
+    }
+    return packets
+  }
+}
