@@ -5,7 +5,7 @@ import { Failure } from '../base/failure.ts'
 
 /** What the root of a data directory may hold; anything else means that it is not one. */
 const OURS =
-  /^((chronik|members|replaced|suspect)\.json|damaged\.\d+|removed\.\d+\.[\w-]+|checkpoint|journal|logs|lock)([.-](tmp|journal))?$/
+  /^((chronik|members|replaced|suspect)\.json|damaged\.\d+|removed\.\d+\.[\w-]+|wrong-cluster\.txt|checkpoint|journal|logs|lock)([.-](tmp|journal))?$/
 
 /** The data directory of a shard, inside that of shard 0. */
 export const SHARD_DIRECTORY = /^shard-([1-9]\d?)$/

@@ -6,6 +6,7 @@ import type { Env } from '../env/env.ts'
 import { NetError } from '../env/network.ts'
 import { FormationError } from '../cluster/formation.ts'
 import { NodeRemovedError } from '../server/members/node-identity.ts'
+import { WrongClusterError } from '../server/members/wrong-cluster.ts'
 import { OptionsError } from '../server/options.ts'
 import { StoreError } from '../storage/store.ts'
 import { Failure, usage } from '../base/failure.ts'
@@ -20,7 +21,8 @@ export function explainStartFailure(
   container?: Container,
 ): unknown {
   // With this exit code, systemd does not start the node again.
-  if (error instanceof NodeRemovedError) return usage(error.message)
+  if (error instanceof NodeRemovedError || error instanceof WrongClusterError)
+    return usage(error.message)
   const message =
     error instanceof NetError
       ? explainNet(error, options)

@@ -151,6 +151,7 @@ export class ClusterNode {
           liveness.transportDown(peer.nodeId)
         },
         onDrain: (peer) => handlers.onDrain(peer),
+        onRefused: (failure, remote) => this.#formation?.onRefused(failure, remote),
         onMemberRequest: (from, connection) => {
           if (this.#onMemberRequest === undefined) return connection.destroy()
           this.#onMemberRequest(from, connection)

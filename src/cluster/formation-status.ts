@@ -10,7 +10,7 @@ export interface FormationStatus {
   readonly version: number
   /** Its list of peers, in one canonical text. */
   readonly peers: string
-  /** Its directory held something that was lost: no cluster is formed with it. */
+  /** Its directory held something that was lost, or it can't rule that out yet: no cluster is formed with it. */
   readonly lost: boolean
   /** Null: its directory is empty. */
   readonly formed: {

@@ -2,7 +2,8 @@
 // so. Only when all of them, this node included, are empty and have the same list, the lowest id draws the cluster id and fixes the
 // initial metadata voters with their directory ids, durably; the others adopt that. A node that finds a formed cluster adopts it only if
 // the cluster names its directory, as a founder or as a member that joined: one that was emptied must not vote with amnesia. If the old
-// directory is permanently lost, the new one can take its place (`new-disk.ts`).
+// directory is permanently lost, the new one can take its place (`new-disk.ts`). Nodes that joined later are not listed, so every founder
+// first listens for their calls (`founding-delay.ts`).
 
 import { asNodeId, type NodeId } from '../base/brand.ts'
 import { generationOf, isSuccessor, voterOf } from '../base/directory-id.ts'
@@ -15,9 +16,11 @@ import {
   type FormationStatus,
   STATUS_VERSION,
 } from './formation-status.ts'
-import { memberOf } from './membership/member-list.ts'
+import type { FoundingDelay } from './founding-delay.ts'
+import { isSameAddress, memberOf } from './membership/member-list.ts'
 import type { MemberTable } from './membership/membership.ts'
 import { newDiskStep } from './new-disk.ts'
+import type { HandshakeFailure } from './transport/handshake.ts'
 import type { NodeIdentity, PeerAddress } from './transport/transport.ts'
 
 /** The cluster can't be formed or joined by this node as it is; the message says why and what to do. */
@@ -44,6 +47,8 @@ export interface FormationOptions {
   readonly peers: readonly PeerAddress[]
   /** Once it has a list of members, that list replaces `peers`, and this node founds no cluster. */
   readonly membership?: Pick<MemberTable, 'list' | 'clusterId' | 'merge'>
+  /** No cluster is founded with this node before it is over. */
+  readonly delay?: FoundingDelay
   /** What this node's directory holds. */
   readonly formed: FormedCluster | undefined
   /** The directory holds nothing because it lost what it held (law R5): it can only be told which cluster it belongs to. */
@@ -118,6 +123,18 @@ export class Formation {
     }
     this.#said.set(from.nodeId, { identity: from, status })
     this.#consider()
+  }
+
+  /** The Raft port has refused a caller. */
+  onRefused(failure: HandshakeFailure, remote: string): void {
+    this.#options.delay?.onRefused(failure, remote)
+  }
+
+  /** It still listens for an existing cluster, or has heard of one that its directory does not belong to. */
+  get #holdsFounding(): boolean {
+    const { delay, membership } = this.#options
+    if (this.clusterId !== undefined) return false
+    return delay?.isOver === false || membership?.list !== undefined
   }
 
   /** Sends this node's list of members, if it has one. */
@@ -208,7 +225,7 @@ export class Formation {
       encodeStatus({
         version: STATUS_VERSION,
         peers: this.#list,
-        lost: this.#options.lost === true,
+        lost: this.#options.lost === true || this.#holdsFounding,
         formed: this.#own(),
         whole: this.#formed !== undefined && this.#options.isWhole(),
         replaced: this.#options.store.replacedDirectories.all,
@@ -258,6 +275,8 @@ export class Formation {
         reason: this.#waitsFor,
       })
     }
+    const reason = this.#options.delay?.waitsFor
+    if (reason !== undefined) this.#options.log.warn('this node founds no new cluster', { reason })
     const lost = [...this.#said].filter(([, { status }]) => status.lost).map(([node]) => node)
     if (this.#options.lost === true) lost.push(this.#options.self.nodeId)
     if (lost.length > 0) {
@@ -282,13 +301,21 @@ export class Formation {
     if (list !== undefined && memberOf(list, self.nodeId) === undefined) {
       return this.#refuseNonMember(list.clusterId, list.members)
     }
+    const address = peers.find(({ nodeId }) => nodeId === self.nodeId)
+    const resident = address && list?.members.find((member) => isSameAddress(member, address))
+    if (this.clusterId === undefined && resident !== undefined && resident.nodeId !== self.nodeId) {
+      return this.#fail(
+        `the data directory is empty, and this Raft address belongs to node ${resident.nodeId} of the cluster ${list?.clusterId}. ` +
+          'Start that node with its own directory, or with --join if the directory is permanently lost',
+      )
+    }
     for (const { status } of this.#said.values()) {
       if (status.formed !== null) {
         this.#join(status.formed)
         return
       }
     }
-    if (this.#options.lost === true || list !== undefined) return
+    if (this.#options.lost === true || list !== undefined || this.#holdsFounding) return
     const others = peers.filter(({ nodeId }) => nodeId !== self.nodeId)
     if (others.some(({ nodeId }) => nodeId < self.nodeId)) return
     const voters: Voter[] = [{ nodeId: self.nodeId, directoryId: self.directoryId }]

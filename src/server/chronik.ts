@@ -6,6 +6,7 @@ import { KNOWN_LEVELS } from '../base/format-level.ts'
 import { Metrics } from '../base/metrics/registry.ts'
 import { Broker, type BrokerOptions } from '../broker/broker.ts'
 import { newUuid } from '../controller/controller.ts'
+import { METADATA_LOG_ID } from '../controller/metadata-image.ts'
 import type { MetadataView } from '../controller/metadata-view.ts'
 import type { Env } from '../env/env.ts'
 import { GroupCoordinator } from '../groups/group-coordinator.ts'
@@ -28,6 +29,7 @@ import { clusterEncryption } from './cluster-options.ts'
 import { joinCluster } from './members/join.ts'
 import { identify } from './members/node-identity.ts'
 import { IdentityChanged } from './members/removal-watch.ts'
+import { checkNobodyDials } from './members/standalone-check.ts'
 import { clusterAdmin } from './open-admin.ts'
 import { openScaling } from './open-scaling.ts'
 import { type Known, openMetadata } from './open-metadata.ts'
@@ -225,10 +227,16 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Clo
     throw new IdentityChanged()
   }
   checkNodeId(store, nodeId, dataDir)
+  const unusedRaft = options.cluster === undefined ? asked.cluster?.raft : undefined
+  if (unusedRaft !== undefined && store.get(METADATA_LOG_ID) === undefined) {
+    await checkNobodyDials(env, { nodeId, directoryId: store.directoryId }, unusedRaft)
+  }
 
   const replication = await openReplication({
     ...{ env, nodeId, store, dataDir, levels, closing, file, encryption },
     cluster: options.cluster,
+    shards: options.shard?.count ?? 1,
+    kafkaPorts: listeners.map(({ port, advertisedPort = port }) => advertisedPort),
     newClusterId: () => newUuid(env.random),
     observer: options.observer,
     onWaiting: (reason) => http.waitsForNodes(reason),

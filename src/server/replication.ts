@@ -3,6 +3,7 @@
 
 import type { NodeId } from '../base/brand.ts'
 import type { LevelRange } from '../base/format-level.ts'
+import { hostPort } from '../base/hosts.ts'
 import type { Voter } from '../base/voter.ts'
 import { METADATA_LOG_DIRECTORY, METADATA_LOG_ID } from '../controller/metadata-image.ts'
 import type { Env } from '../env/env.ts'
@@ -10,6 +11,7 @@ import { encodeDescriptor } from '../replication/descriptor.ts'
 import type { ClusterNode } from '../cluster/cluster-node.ts'
 import type { Encryption } from '../cluster/transport/encryption.ts'
 import { Formation, type FormedCluster } from '../cluster/formation.ts'
+import { FoundingDelay } from '../cluster/founding-delay.ts'
 import { LossAcceptance } from '../replication/loss-acceptance.ts'
 import { MultiRaft } from '../replication/multiraft.ts'
 import { DEFAULT_TIMING } from '../replication/options.ts'
@@ -18,7 +20,7 @@ import { isWhole } from '../replication/suspect-replicas.ts'
 import type { Store } from '../storage/store.ts'
 import { ListExchange } from '../cluster/membership/list-exchange.ts'
 import type { MemberFile } from '../cluster/membership/member-file.ts'
-import { isSameAddress } from '../cluster/membership/member-list.ts'
+import { isSameAddress, memberOf } from '../cluster/membership/member-list.ts'
 import type { PeerAddress } from '../cluster/transport/transport.ts'
 import { MemberTable } from '../cluster/membership/membership.ts'
 import type { MetadataView } from '../controller/metadata-view.ts'
@@ -29,6 +31,7 @@ import {
   raftAddressOf,
 } from './cluster-options.ts'
 import { Admission } from './members/admission.ts'
+import { ClusterGuard } from './members/cluster-guard.ts'
 import { followMembers } from './members/follow-members.ts'
 import { NodeRemovedError } from './members/node-identity.ts'
 import { removalWatch, type UnlessRemoved } from './members/removal-watch.ts'
@@ -57,6 +60,10 @@ export interface ReplicationOptions {
   readonly store: Store
   readonly dataDir: string
   readonly cluster: ClusterOptions | undefined
+  /** Of this machine. */
+  readonly shards: number
+  /** As advertised. */
+  readonly kafkaPorts: readonly number[]
   readonly file: MemberFile | undefined
   readonly encryption: Encryption
   readonly newClusterId: () => string
@@ -140,10 +147,16 @@ async function openMember(
   closing.add('replication', () => node.close())
   const founders = peers.length > 0 ? peers : [self]
   const stored = storedCluster(options, node, founders)
-  const formation = newFormation(options, { node, membership, founders, stored })
+  const delay = new FoundingDelay(env.clock, founders.length)
+  const formation = newFormation(options, { node, membership, founders, stored, delay })
+  const seeds = otherSeeds(cluster, self)
+  const guard = new ClusterGuard({ ...options, membership, configured: [...seeds, ...peers] })
   const admission = new Admission({ membership, store, isUp: (peer) => node.isUp(peer) })
   const exchange = new ListExchange({
-    ...{ env, cluster: node.cluster, membership, seeds: otherSeeds(cluster, self) },
+    ...{ env, cluster: node.cluster, membership, seeds },
+    formerAddresses: () => guard.formerAddresses(),
+    kafkaPortsAt: (address) => guard.kafkaPortsAt(address),
+    onOtherCluster: (other) => guard.onOtherCluster(other),
     admit: (directoryId, request) => admission.admit(directoryId, request),
   })
   closing.add('exchange of member lists', () => exchange.close())
@@ -159,15 +172,23 @@ async function openMember(
     groupOf: (id) => node.get(id),
     flush: () => store.flush(),
   })
-  options.onWaiting(() => waitsForFormation(formation, node.cluster))
   const unlessRemoved = removalWatch(membership, () => new NodeRemovedError(nodeId))
   // Law R6: the founders alone can't tell that their cluster exists, if they are all empty and nodes have joined since.
   if (stored === undefined && file === undefined && cluster.join !== undefined) {
-    await exchange.askSeeds()
+    await exchange.askSeeds((seed) =>
+      options.onWaiting(() => `${hostPort(seed)} from --join accepts connections but is silent`),
+    )
   }
+  options.onWaiting(() => delay.waitsFor ?? waitsForFormation(formation, node.cluster))
   const isNamed = stored === undefined || stored.clusterId !== undefined
   const { voters, clusterId } = isNamed ? await unlessRemoved(formation.run()) : stored
   if (clusterId !== undefined) membership.bind(clusterId)
+  guard.setFounders(voters)
+  const recorded = file && memberOf(file.list, nodeId)
+  // The directory may be another cluster's, mounted in the place of a founder's: its members must have the time to say so.
+  if (stored !== undefined && recorded !== undefined && !isSameAddress(recorded, self)) {
+    await guard.listen()
+  }
   const followMetadata = (metadata: MetadataView): void => {
     if (clusterId === undefined) {
       formation.setFormed({ voters, clusterId: metadata.image.clusterId })
@@ -175,6 +196,7 @@ async function openMember(
     }
     closing.add('members in the metadata', followMembers(metadata, membership, founders))
     admission.useController(metadata)
+    guard.useMetadata(metadata)
   }
   const { removed } = membership
   return {
@@ -199,13 +221,15 @@ function newFormation(
     readonly membership: MemberTable
     readonly founders: readonly PeerAddress[]
     readonly stored: StoredCluster | undefined
+    readonly delay: FoundingDelay
   },
 ): Formation {
   const { env, nodeId, store, dataDir, closing } = options
-  const { node, membership, founders, stored } = parts
+  const { node, membership, founders, stored, delay } = parts
   const formation = new Formation({
     ...{ timers: env.timers, log: env.log, store, membership, peers: founders },
     self: { nodeId, directoryId: store.directoryId, presentId: store.presentId },
+    delay,
     lostDirectory: options.cluster?.lostDirectory,
     isWhole: () => isWhole(store),
     onReplaced: (by) =>

@@ -1,5 +1,6 @@
 // Exchanges member lists with nodes that this one can reach but has no session with, because one of the two has a stale list: it does not
 // know the other node, its new address, or that it was removed. Nodes with a session send their lists in formation messages instead.
+// The same requests tell a node that it runs at the address of another cluster's member (law R6).
 
 import { voterOf } from '../../base/directory-id.ts'
 import { hostPort } from '../../base/hosts.ts'
@@ -8,8 +9,9 @@ import { type Connection, type NetAddress, NetError } from '../../env/network.ts
 import { QuietLog } from '../../env/quiet-log.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import type { ClusterNode } from '../cluster-node.ts'
-import { HandshakeError } from '../transport/client-lane.ts'
+import { HandshakeError, HandshakeTimeout } from '../transport/client-lane.ts'
 import type { NodeIdentity } from '../transport/transport.ts'
+import type { OtherCluster } from './duplicate-cluster.ts'
 import {
   callMember,
   decodeMemberRequest,
@@ -26,6 +28,12 @@ export interface ListExchangeOptions {
   readonly membership: MemberTable
   /** From `--join`: asked at the start, and while no peer is connected. */
   readonly seeds: readonly NetAddress[]
+  /** Asked all the time: where a removed founder with an empty directory would found a second cluster. */
+  readonly formerAddresses: () => readonly NetAddress[]
+  /** The advertised Kafka ports of the member at this Raft address, where the metadata has them. */
+  readonly kafkaPortsAt: (address: NetAddress) => readonly number[] | undefined
+  /** A node of another cluster with the same secret has called. */
+  readonly onOtherCluster: (other: OtherCluster) => void
   readonly admit: (directoryId: string, request: JoinRequest) => Promise<MemberResponse>
 }
 
@@ -33,6 +41,7 @@ const FIRST_CHECK_MS = 200
 const CHECK_MS = 1_000
 const TIMEOUT_MS = 3_000
 const LOG_INTERVAL_MS = 60_000
+const OTHER_CLUSTER = 'it belongs to another cluster'
 
 export class ListExchange {
   readonly #options: ListExchangeOptions
@@ -40,6 +49,7 @@ export class ListExchange {
   /** The addresses with an exchange in flight. */
   readonly #calling = new Set<string>()
   #timer: Timer
+  #closed = false
 
   /** Runs until `close`. */
   constructor(options: ListExchangeOptions) {
@@ -50,17 +60,29 @@ export class ListExchange {
     this.#timer = env.timers.after(FIRST_CHECK_MS, () => this.#checkPeers(seeds))
   }
 
-  /** Resolves when each seed has sent its list or has failed to. */
-  async askSeeds(): Promise<void> {
-    await Promise.all(this.#options.seeds.map((seed) => this.#run(this.#call(seed))))
+  /** Resolves when a seed has sent its list, or all have failed to. A seed that is there but silent may have one, and is waited for. */
+  async askSeeds(onSilent: (seed: NetAddress) => void): Promise<void> {
+    const { seeds, membership } = this.#options
+    const ask = async (seed: NetAddress): Promise<void> => {
+      while (!this.#closed && membership.list === undefined) {
+        try {
+          return await this.#call(seed)
+        } catch (error) {
+          if (!(error instanceof HandshakeTimeout)) throw error
+          onSilent(seed)
+        }
+      }
+    }
+    await Promise.all(seeds.map((seed) => this.#run(ask(seed))))
   }
 
   close(): void {
+    this.#closed = true
     this.#timer.cancel()
   }
 
   #checkPeers(also: readonly NetAddress[]): void {
-    const { env, cluster, membership, seeds } = this.#options
+    const { env, cluster, membership, seeds, formerAddresses } = this.#options
     const states = cluster.peerStates()
     const isCutOff = !states.some(({ connected }) => connected)
     this.#timer = env.timers.after(CHECK_MS, () => this.#checkPeers(isCutOff ? seeds : []))
@@ -68,9 +90,10 @@ export class ListExchange {
       ({ mismatch }) =>
         mismatch === 'identity' || (mismatch === 'one-way' && membership.list !== undefined),
     )
-    for (const address of [...stale.map((state) => state.address), ...also]) {
-      void this.#run(this.#call(address))
+    for (const { address, mismatch } of stale) {
+      void this.#run(this.#call(address, { isOneWay: mismatch === 'one-way' }))
     }
+    for (const address of [...also, ...formerAddresses()]) void this.#run(this.#call(address))
   }
 
   #run(exchange: Promise<void>): Promise<void> {
@@ -84,20 +107,25 @@ export class ListExchange {
     })
   }
 
-  async #call(address: NetAddress): Promise<void> {
-    const { env, cluster, membership } = this.#options
+  async #call(address: NetAddress, { isOneWay = false } = {}): Promise<void> {
+    const { env, cluster, membership, kafkaPortsAt } = this.#options
     const key = hostPort(address)
     if (this.#calling.has(key)) return
     this.#calling.add(key)
     try {
       const connection = await cluster.connectMember(address, TIMEOUT_MS)
-      const request = { kind: 'list', list: membership.list ?? null } as const
+      const kafkaPorts = kafkaPortsAt(address)
+      const list = membership.list ?? null
+      const request = { kind: 'list', list, ...(kafkaPorts && { kafkaPorts }) } as const
       const response = await callMember(connection, request, { ...env, timeoutMs: TIMEOUT_MS })
-      if (response.kind === 'list' && response.list !== null) membership.merge(response.list)
+      if (response.kind === 'list' && response.list !== null) {
+        membership.merge(response.list)
+        if (isOneWay) membership.reannounce(response.list)
+      }
       if (response.kind === 'refused') this.#warn(key, response.reason)
     } catch (error) {
       if (!(error instanceof HandshakeError) || error.fault !== 'other-cluster') throw error
-      this.#warn(key, 'it belongs to another cluster')
+      this.#warn(key, OTHER_CLUSTER)
     } finally {
       this.#calling.delete(key)
     }
@@ -118,9 +146,14 @@ export class ListExchange {
   }
 
   async #respond(from: NodeIdentity, body: Uint8Array): Promise<MemberResponse> {
-    const { cluster, membership, admit } = this.#options
+    const { cluster, membership, admit, onOtherCluster } = this.#options
     const request = decodeMemberRequest(body)
     if (request.kind === 'join') return admit(from.directoryId, request)
+    const { list, kafkaPorts } = request
+    if (list !== null && list.clusterId !== (membership.clusterId ?? list.clusterId)) {
+      onOtherCluster({ list, kafkaPorts })
+      return { kind: 'refused', reason: OTHER_CLUSTER }
+    }
     // A copy of a node's directory, or one that was declared lost, must not announce its address in that node's name.
     const connected = cluster.bootIdOf(from.nodeId)
     if (from.nodeId === cluster.nodeId || (connected !== undefined && connected !== from.bootId)) {
@@ -128,7 +161,7 @@ export class ListExchange {
     }
     const isCurrent =
       cluster.store.replacedDirectories.current(voterOf(from.directoryId)) === from.directoryId
-    if (request.list !== null && isCurrent) membership.merge(request.list)
+    if (list !== null && isCurrent) membership.merge(list)
     return { kind: 'list', list: membership.list ?? null }
   }
 }

@@ -57,6 +57,19 @@ export function withAnnounced(list: MemberList, { nodeId, host, port }: PeerAddr
   return { ...list, members }
 }
 
+/** The list in which the node's address in `own` wins over the one that `other` has for it. */
+export function withReannounced(own: MemberList, other: MemberList, nodeId: NodeId): MemberList {
+  const stale = memberOf(other, nodeId)
+  const members = own.members.map((member) =>
+    member.nodeId !== nodeId ||
+    stale?.directoryId !== member.directoryId ||
+    isSameAddress(member, stale)
+      ? member
+      : { ...member, addressEpoch: Math.max(member.addressEpoch, stale.addressEpoch + 1) },
+  )
+  return { ...own, members }
+}
+
 /**
  * Applies the addresses that an operator has changed in `--peers` since it was `before`. An unchanged entry is ignored, because it may be
  * older than what the node has announced.

@@ -26,6 +26,8 @@ const MESSAGE_BYTES_MAX = 1 << 20
 export interface ListRequest {
   readonly kind: 'list'
   readonly list: MemberList | null
+  /** The advertised Kafka ports of the member that the caller expects at this address. Older versions neither send nor read it. */
+  readonly kafkaPorts?: readonly number[]
 }
 
 /** The directory id is the one in the caller's handshake. */
@@ -78,7 +80,13 @@ const textsOf = (value: unknown, field: string): string[] =>
 export function decodeMemberRequest(body: Uint8Array): MemberRequest {
   const { kind, nodeId, address, machine, levels, ...rest } = fieldsIn(body)
   const list = orNull(rest['list'], parseMemberList)
-  if (kind === 'list') return { kind, list }
+  if (kind === 'list') {
+    if (rest['kafkaPorts'] === undefined) return { kind, list }
+    const kafkaPorts = listOf(rest['kafkaPorts'], 'kafkaPorts', (port) =>
+      wholeNumberOf(port, 'kafkaPorts', 65_535),
+    )
+    return { kind, list, kafkaPorts }
+  }
   if (kind !== 'join') throw new MalformedJson('kind')
   const { min, max } = fieldsOf(levels, 'levels')
   return {

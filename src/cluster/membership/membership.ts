@@ -12,6 +12,7 @@ import {
   mergeLists,
   withAnnounced,
   withPeersOption,
+  withReannounced,
 } from './member-list.ts'
 
 export interface MemberTableOptions {
@@ -45,14 +46,14 @@ export class MemberTable {
   #closed = false
 
   constructor(options: MemberTableOptions) {
-    const { file, peers } = options
+    const { file } = options
     const { promise, resolve } = Promise.withResolvers<void>()
     this.removed = promise
     this.#onRemoved = resolve
     this.#options = options
     this.#clusterId = file?.list.clusterId
     this.#written = file === undefined ? new Uint8Array() : encodeMemberFile(file)
-    if (file !== undefined) this.#set(withPeersOption(file.list, { peers, before: file.peers }))
+    if (file !== undefined) this.#set(this.#withPeersOption(file.list, file.peers))
   }
 
   /** Undefined until the cluster is known to be at `Level.MEMBERSHIP`; its members are then its founders. */
@@ -87,13 +88,21 @@ export class MemberTable {
 
   merge(other: MemberList): void {
     if (other.clusterId !== (this.#clusterId ?? other.clusterId)) return
-    const { peers } = this.#options
     const empty = { clusterId: other.clusterId, members: [], removed: [] }
     this.#set(
       this.#list === undefined
-        ? withPeersOption(mergeLists(empty, other), { peers, before: [] })
+        ? this.#withPeersOption(mergeLists(empty, other), [])
         : mergeLists(this.#list, other),
     )
+  }
+
+  /** A node that does not dial back has this list: it may have another address for this node, of the same epoch. */
+  reannounce(other: MemberList): void {
+    const { nodeId, directoryId } = this.#options.self
+    const list = this.#list
+    if (list?.clusterId !== other.clusterId) return
+    if (memberOf(list, nodeId)?.directoryId !== directoryId) return
+    this.#set(withReannounced(list, other, nodeId))
   }
 
   /** A replacement disk of the node is at another address, and can't announce that before it has taken the lost one's place. */
@@ -112,6 +121,15 @@ export class MemberTable {
     this.#closed = true
     this.#retry?.cancel()
     await this.#writing
+  }
+
+  /** This node's own address is announced instead, under a new epoch, or the other nodes would keep the old one. */
+  #withPeersOption(list: MemberList, before: readonly PeerAddress[]): MemberList {
+    const { self, peers } = this.#options
+    return withPeersOption(list, {
+      peers: peers.filter(({ nodeId }) => nodeId !== self.nodeId),
+      before,
+    })
   }
 
   #set(next: MemberList): void {

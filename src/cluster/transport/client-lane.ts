@@ -31,6 +31,13 @@ export class HandshakeError extends NetError {
   }
 }
 
+/** The other side accepted the connection but is silent, as a paused process is. */
+export class HandshakeTimeout extends NetError {
+  constructor(to: string, timeoutMs: number) {
+    super('ETIMEDOUT', `${to}: no handshake in ${timeoutMs} ms`)
+  }
+}
+
 export type DialContext = Pick<
   TransportContext,
   'env' | 'self' | 'secret' | 'encryption' | 'nonce' | 'opened' | 'gone'
@@ -144,7 +151,7 @@ async function dial(
     reject(error)
   }
   const timeout = env.timers.after(timeoutMs, () => {
-    fail(new NetError('ETIMEDOUT', `${name}: no handshake in ${timeoutMs} ms`))
+    fail(new HandshakeTimeout(name, timeoutMs))
     connection.destroy()
   })
   const take = (step: DiallerStep): void => {

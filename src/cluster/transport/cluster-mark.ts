@@ -22,12 +22,17 @@ export function marked(nonce: Uint8Array, clusterId: string | undefined): Uint8A
   return said
 }
 
+/** The nonce of a node that does not say which cluster it belongs to. */
+export function unmarked(nonce: Uint8Array): Uint8Array {
+  return nonce.slice().fill(0, 0, HEAD_AND_MARK_BYTES)
+}
+
 /** Whether these are the nonces of two nodes that belong to different clusters. */
 export function areOfTwoClusters(mine: Uint8Array, theirs: Uint8Array): boolean {
   return isMarked(mine) && isMarked(theirs) && !startsAlike(mine, theirs, HEAD_AND_MARK_BYTES)
 }
 
-const isMarked = (nonce: Uint8Array): boolean => startsAlike(nonce, HEAD, HEAD.length)
+export const isMarked = (nonce: Uint8Array): boolean => startsAlike(nonce, HEAD, HEAD.length)
 
 function startsAlike(a: Uint8Array, b: Uint8Array, bytes: number): boolean {
   return Buffer.compare(a.subarray(0, bytes), b.subarray(0, bytes)) === 0

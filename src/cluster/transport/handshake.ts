@@ -14,7 +14,7 @@
 import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
 import { equalMacs, hmacSha256 } from '../../security/mac.ts'
-import { areOfTwoClusters } from './cluster-mark.ts'
+import { areOfTwoClusters, isMarked, unmarked } from './cluster-mark.ts'
 import { offerIn, type EncryptionOffer } from './encryption.ts'
 import {
   decodeMessage,
@@ -38,6 +38,8 @@ export interface HandshakeFailure {
   readonly detail: string
   /** The node the other side says it is, where it came to that. Not verified. */
   readonly claimed: NodeId | undefined
+  /** The caller's hello was refused, and says that it belongs to a cluster. Not verified. */
+  readonly callerHasCluster?: boolean
   /** The refusal to send before closing; absent where the other side refused, or would not understand. */
   readonly send?: Uint8Array
 }
@@ -215,18 +217,24 @@ export class AcceptorHandshake {
     if (message.kind === 'more' || message.kind === 'failed') return message
     const claimed = this.#asked?.hello.from.nodeId
     if (message.kind === 'refused') return refusedByPeer(message, claimed)
-    if (message.kind === 'hello' && this.#asked === undefined) return this.#greeted(message)
+    if (message.kind === 'hello' && this.#asked === undefined) {
+      const step = this.#greeted(message)
+      return step.kind === 'failed' ? { ...step, callerHasCluster: isMarked(message.nonce) } : step
+    }
     if (message.kind === 'proof' && this.#asked !== undefined) return this.#proven(message.proof)
     return outOfTurn(message, claimed)
   }
 
   #greeted(hello: Hello): AcceptorStep {
-    const { self, secret, nonce } = this.#options
+    const { self, secret } = this.#options
     const { nodeId } = hello.from
-    if (areOfTwoClusters(nonce, hello.nonce)) {
-      const reason = `this is node ${self.nodeId} of another cluster`
-      return refuseHandshake('other-cluster', reason, nodeId)
+    // Law R6: this node may stand in the place of the caller's member, which only the caller's list of members can show. A caller sends
+    // that list after `wrong-node`, on a membership connection, and only to a node that does not name another cluster.
+    const isOtherCluster = areOfTwoClusters(this.#options.nonce, hello.nonce)
+    if (isOtherCluster && hello.lane !== 'member') {
+      return refuseHandshake('wrong-node', `this is node ${self.nodeId} of another cluster`, nodeId)
     }
+    const nonce = isOtherCluster ? unmarked(this.#options.nonce) : this.#options.nonce
     // A joining node knows neither its own id nor this node's, and one with a stale list of members may be wrong about both.
     const misdirected = hello.lane === 'member' ? undefined : this.#checkIds(hello)
     if (misdirected !== undefined) return misdirected

@@ -57,7 +57,7 @@ export interface TransportOptions {
   readonly secret?: Uint8Array
   /** Without effect where there is no secret; absent: accepted. */
   readonly encryption?: Encryption
-  /** That this node belongs to; undefined: none yet. Nodes of other clusters are refused. */
+  /** That this node belongs to; undefined: none yet. Nodes of other clusters are refused, except for membership requests. */
   readonly clusterId?: () => string | undefined
   /** The largest frame that is sent or accepted. */
   readonly frameBytesMax: number
@@ -82,6 +82,8 @@ export interface TransportHandlers {
   readonly onClient?: (from: NodeIdentity, connection: Connection) => void
   /** A node that has proved the cluster secret, but need not be a peer, sends a membership request. Absent: none is accepted. */
   readonly onMemberRequest?: (from: NodeIdentity, connection: Connection) => void
+  /** An incoming connection's handshake has failed. `remote`: the caller's host. */
+  readonly onRefused?: (failure: HandshakeFailure, remote: string) => void
   /** Room again after `send` returned false to a peer that is up. */
   onDrain(peer: NodeId, lane: Lane): void
 }
@@ -331,7 +333,9 @@ export class Transport {
     return false
   }
 
-  #handshakeFailed({ fault, detail, claimed }: HandshakeFailure, remote: string): void {
+  #handshakeFailed(failure: HandshakeFailure, remote: string): void {
+    const { fault, detail, claimed } = failure
+    if (!this.#closed) this.#context.handlers.onRefused?.(failure, remote)
     const known = claimed !== undefined && this.#peers.has(claimed)
     // Peers that do not require encryption begin every session so. One that can't encrypt shows when this node dials it.
     if (known && fault === 'unencrypted') return

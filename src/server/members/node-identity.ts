@@ -6,6 +6,7 @@ import type { Env } from '../../env/env.ts'
 import { type ClusterOptions, founderOf, raftAddressOf } from '../cluster-options.ts'
 import { type ChronikOptions, OptionsError } from '../options.ts'
 import { setAside } from './set-aside.ts'
+import { refuseWrongCluster } from './wrong-cluster.ts'
 
 /** The node was removed from its cluster, and its options do not let it join again. Starting it again can't help. */
 export class NodeRemovedError extends Error {
@@ -29,13 +30,14 @@ export interface StartIdentity {
   readonly file: MemberFile | undefined
 }
 
-/** Sets the data of a removed node aside if it is to join again. Fails with OptionsError, NodeRemovedError, StoreError or DiskError. */
+/** Sets the data of a removed node aside if it is to join again. Fails with OptionsError, NodeRemovedError, WrongClusterError, StoreError or DiskError. */
 export async function identify(
   asked: ChronikOptions,
   env: Pick<Env, 'disk' | 'log'>,
   dataDir: string,
 ): Promise<StartIdentity> {
   const { cluster } = asked
+  await refuseWrongCluster(env.disk, dataDir)
   let file = await readMemberFile(env.disk, dataDir)
   if (file !== undefined && file.nodeId !== null && file.list.removed.includes(file.nodeId)) {
     const mayJoin = cluster?.join !== undefined && asked.nodeId !== file.nodeId
@@ -53,7 +55,7 @@ export async function identify(
     isSoleFounder(cluster)
   ) {
     env.log.warn(
-      'this node would found a new cluster if its data directory were ever empty, as after a failed mount: ' +
+      'this node would found a new cluster if its data directory were ever empty while the other members are down: ' +
         'add --join with the Raft address of another member',
       { event: 'node' },
     )

@@ -1,0 +1,47 @@
+// An empty directory can't tell a first start from a lost disk, but the members of an existing cluster keep dialling a missing node's
+// address. So a founder listens for a moment before it founds a cluster, and for as long as such members call (law R6, decision 0058).
+
+import type { Clock } from '../env/env.ts'
+import type { HandshakeFailure } from './transport/handshake.ts'
+
+/** Members redial twice a second, and send their list of members within another second. */
+const SOLE_FOUNDER_MS = 2_000
+/** Several founders are rarely all empty by accident, and every new cluster waits this long. */
+const FOUNDERS_MS = 1_000
+/** Longer than the pause between a caller's attempts, even on a busy machine. */
+const AFTER_CALL_MS = 4_000
+
+export class FoundingDelay {
+  readonly #clock: Clock
+  readonly #endMs: number
+  #lastCall: { readonly atMs: number; readonly caller: string } | undefined
+  /** Another secret is how an operator separates a new cluster from an old one. */
+  #callersHaveOtherSecret = false
+
+  /** Begins now, so the Raft port must be listening. */
+  constructor(clock: Clock, founders: number) {
+    this.#clock = clock
+    this.#endMs = clock.monotonicMs() + (founders === 1 ? SOLE_FOUNDER_MS : FOUNDERS_MS)
+  }
+
+  get isOver(): boolean {
+    return this.#clock.monotonicMs() >= this.#endMs && this.waitsFor === undefined
+  }
+
+  /** Why the delay is prolonged; undefined: it is not. */
+  get waitsFor(): string | undefined {
+    const call = this.#lastCall
+    if (call === undefined || this.#callersHaveOtherSecret) return undefined
+    if (this.#clock.monotonicMs() - call.atMs >= AFTER_CALL_MS) return undefined
+    return (
+      `${call.caller} belongs to an existing cluster and expects one of its members at this Raft address. Start this node with its ` +
+      "own data directory and that cluster's secret, or give a new cluster other addresses"
+    )
+  }
+
+  onRefused({ fault, claimed, callerHasCluster }: HandshakeFailure, remote: string): void {
+    if (fault === 'secret-mismatch') this.#callersHaveOtherSecret = true
+    if (callerHasCluster !== true) return
+    this.#lastCall = { atMs: this.#clock.monotonicMs(), caller: `node ${claimed} at ${remote}` }
+  }
+}

@@ -1,0 +1,94 @@
+// Both sides of a meeting between a cluster and a second one at its founders' addresses (law R6, decision 0058): what a member tells
+// the node at such an address, and what that node does when it is told.
+
+import type { NodeId } from '../../base/brand.ts'
+import { hostPort } from '../../base/hosts.ts'
+import type { Voter } from '../../base/voter.ts'
+import { isDuplicateOf, type OtherCluster } from '../../cluster/membership/duplicate-cluster.ts'
+import { isSameAddress, type Member } from '../../cluster/membership/member-list.ts'
+import type { MemberTable } from '../../cluster/membership/membership.ts'
+import type { MetadataView } from '../../controller/metadata-view.ts'
+import type { Env } from '../../env/env.ts'
+import type { NetAddress } from '../../env/network.ts'
+import { WrongClusterStop } from './wrong-cluster.ts'
+
+export interface ClusterGuardOptions {
+  readonly env: Pick<Env, 'disk' | 'host' | 'timers'>
+  readonly nodeId: NodeId
+  readonly dataDir: string
+  readonly shards: number
+  readonly kafkaPorts: readonly number[]
+  readonly membership: MemberTable
+  /** From `--join` and `--peers`. */
+  readonly configured: readonly NetAddress[]
+}
+
+/** As long as a sole founder's founding delay. */
+const LISTEN_MS = 2_000
+
+export class ClusterGuard {
+  readonly #options: ClusterGuardOptions
+  readonly #stop: WrongClusterStop
+  /** Empty until this node belongs to a cluster. */
+  #founders: readonly NodeId[] = []
+  /** The founders' last addresses that this process has seen; neither the metadata nor the list keeps those of removed nodes. */
+  readonly #founderAddresses = new Map<NodeId, Member>()
+  #metadata: Pick<MetadataView, 'image'> | undefined
+
+  constructor(options: ClusterGuardOptions) {
+    this.#options = options
+    this.#stop = new WrongClusterStop(options.env, options.dataDir)
+    options.membership.onChange(() => this.#noteFounderAddresses())
+  }
+
+  setFounders(founders: readonly Voter[]): void {
+    this.#founders = founders.map(({ nodeId }) => nodeId)
+    this.#noteFounderAddresses()
+  }
+
+  useMetadata(metadata: Pick<MetadataView, 'image'>): void {
+    this.#metadata = metadata
+  }
+
+  /** Waits for calls of another cluster, if this one consists of a single machine. A larger one has to find its majority first. */
+  async listen(): Promise<void> {
+    const { env, membership, shards } = this.#options
+    if (membership.peers.length >= shards) return
+    await new Promise<void>((resolve) => void env.timers.after(LISTEN_MS, resolve))
+  }
+
+  /** Where removed founders may run. While a founder is a member, its address is dialled anyway, and no cluster forms without it. */
+  formerAddresses(): NetAddress[] {
+    const { membership, configured } = this.#options
+    const { members = [], removed = [] } = membership.list ?? {}
+    const founders = this.#founders
+    if (founders.length === 0 || !founders.every((nodeId) => removed.includes(nodeId))) return []
+    const former = [...this.#founderAddresses.values(), ...configured].filter(
+      (address) => !members.some((member) => isSameAddress(member, address)),
+    )
+    return [...new Map(former.map((address) => [hostPort(address), address])).values()]
+  }
+
+  kafkaPortsAt(address: NetAddress): number[] | undefined {
+    const member = this.#options.membership.list?.members.find((one) => isSameAddress(one, address))
+    const listeners = member && this.#metadata?.image.brokers.get(String(member.nodeId))?.listeners
+    return listeners?.length ? listeners.map(({ port }) => port) : undefined
+  }
+
+  onOtherCluster(other: OtherCluster): void {
+    const { nodeId, membership, shards, kafkaPorts } = this.#options
+    const { list } = membership
+    const founders = this.#founders
+    // The caller repeats its request every second.
+    if (list === undefined || founders.length === 0) return
+    if (isDuplicateOf({ nodeId, list, founders, shards, kafkaPorts }, other)) {
+      this.#stop.stop(list, other.list)
+    }
+  }
+
+  #noteFounderAddresses(): void {
+    for (const member of this.#options.membership.list?.members ?? []) {
+      if (this.#founders.includes(member.nodeId)) this.#founderAddresses.set(member.nodeId, member)
+    }
+  }
+}

@@ -1,0 +1,147 @@
+// Founders of a cluster that has grown start on an empty or a wrong directory, in simulated time (law R6).
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { ClusterOptions } from '../cluster-options.ts'
+import { SIM_SECRET, SimCluster } from '../testing/sim-cluster.ts'
+
+/** A cluster whose founders have no `--join`, with two nodes that joined. */
+async function grown(founders: number) {
+  const cluster = SimCluster.off({ nodes: founders })
+  await cluster.boot(...cluster.ids)
+  await cluster.join(founders + 1, founders + 2)
+  await cluster.pass(1_000)
+  return { cluster, clusterId: cluster.node(1).clusterId }
+}
+
+function wipe(cluster: SimCluster, ...hosts: readonly number[]): void {
+  for (const host of hosts) {
+    cluster.kill(host)
+    cluster.host(host).wipe()
+  }
+}
+
+async function refusalOf(cluster: SimCluster, host: number): Promise<string> {
+  const text = await cluster.refusal(host)
+  cluster.kill(host)
+  return text
+}
+
+const alone = (cluster: SimCluster, host: number, secret = SIM_SECRET): ClusterOptions => ({
+  raft: cluster.raftAddress(host),
+  secret,
+})
+
+/** Why the process of host 1 ends within the next seconds. */
+async function stopOf(cluster: SimCluster): Promise<string> {
+  await cluster.pass(4_000)
+  return cluster.host(1).fatals.at(-1) ?? 'it runs'
+}
+
+test('an empty sole founder that its members dial founds no cluster, unless its secret is another', async () => {
+  const { cluster, clusterId } = await grown(1)
+  wipe(cluster, 1)
+  assert.match(await refusalOf(cluster, 1), /node 1 has another data directory.*--lost-directory/)
+  cluster.options.set(1, { cluster: alone(cluster, 1) })
+  assert.match(await refusalOf(cluster, 1), /node 1 has another data directory/)
+  // A node that joined, and has lost --join together with its disk.
+  wipe(cluster, 3)
+  cluster.options.set(3, { cluster: alone(cluster, 3) })
+  assert.match(await refusalOf(cluster, 3), /this Raft address belongs to node 3/)
+  cluster.options.set(1, { cluster: alone(cluster, 1, 'the secret of a new cluster') })
+  await cluster.boot(1)
+  assert.equal(await stopOf(cluster), 'it runs')
+  assert.notEqual(cluster.node(1).clusterId, clusterId)
+})
+
+test('three empty founders found no cluster while a node that joined dials them', async () => {
+  const { cluster } = await grown(3)
+  wipe(cluster, 1, 2, 3)
+  const texts = await cluster.settle(
+    Promise.all(cluster.ids.map((host) => cluster.begin(host).then(() => 'it started', String))),
+  )
+  for (const text of texts) assert.match(text, /has another data directory/)
+})
+
+test('a founder that hears of its members too late stops, and does not start again', async () => {
+  const { cluster, clusterId } = await grown(1)
+  wipe(cluster, 1)
+  for (const host of [2, 3]) cluster.kill(host)
+  await cluster.boot(1)
+  void cluster.begin(3)
+  assert.match(await stopOf(cluster), new RegExp(`must not be served.*${clusterId}`))
+  for (const host of [1, 3]) cluster.kill(host)
+  cluster.host(1).powerCut('lose')
+  assert.match(await refusalOf(cluster, 1), /must not be served.*delete \/data\/wrong-cluster.txt/)
+  cluster.options.set(1, { cluster: undefined })
+  assert.match(await refusalOf(cluster, 1), /must not be served/)
+})
+
+test('an empty founder waits for a --join address that is there but silent', async () => {
+  const { cluster } = await grown(1)
+  wipe(cluster, 1)
+  cluster.kill(3)
+  cluster.host(2).pause()
+  const [own, seed] = [cluster.raftAddress(1), cluster.raftAddress(2)]
+  const peers = [{ nodeId: 1, ...own }]
+  cluster.options.set(1, { cluster: { ...alone(cluster, 1), peers, join: [seed] } })
+  const outcome = cluster.begin(1).then(() => 'it started', String)
+  await cluster.pass(10_000)
+  cluster.host(2).resume()
+  assert.match(await cluster.settle(outcome), /has another data directory/)
+})
+
+test('a removed founder that starts on an empty directory is told of its removal', async () => {
+  const { cluster } = await grown(1)
+  const { scaling } = cluster.node(2).admin
+  assert.ok((await cluster.settle(scaling.removeNode(1))).ok)
+  await cluster.settle(cluster.node(1).removed, 30_000)
+  wipe(cluster, 1)
+  assert.match(await refusalOf(cluster, 1), /node 1 was removed from its cluster/)
+})
+
+test("a single node at a missing founder's address stops only if that cluster's clients would reach it", async () => {
+  const { cluster } = await grown(1)
+  wipe(cluster, 1)
+  const elsewhere = { ...alone(cluster, 1), raft: { host: 'node-1', port: 7000 } }
+  cluster.options.set(1, { cluster: elsewhere })
+  await cluster.boot(1)
+  await cluster.stop(1)
+  const listeners = [{ name: 'PLAINTEXT', host: 'node-1', port: 7092 }]
+  cluster.options.set(1, { cluster: alone(cluster, 1), listeners })
+  await cluster.boot(1)
+  assert.equal(await stopOf(cluster), 'it runs')
+  await cluster.stop(1)
+  cluster.options.set(1, { cluster: elsewhere })
+  await cluster.boot(1)
+  await cluster.stop(1)
+  cluster.options.set(1, { cluster: alone(cluster, 1) })
+  void cluster.begin(1)
+  assert.match(await stopOf(cluster), /must not be served/)
+  assert.deepEqual(cluster.up, [2, 3], 'it has never served')
+})
+
+test("a cluster that has grown is not stopped by the members of its address's former owner", async () => {
+  const { cluster } = await grown(1)
+  wipe(cluster, 1)
+  for (const host of [2, 3]) cluster.kill(host)
+  await cluster.boot(1)
+  await cluster.join(4)
+  for (const host of [2, 3]) void cluster.begin(host)
+  assert.equal(await stopOf(cluster), 'it runs')
+  assert.deepEqual(cluster.node(1).readiness(), { ready: true })
+})
+
+test('a founder with a new address in its own --peers is found', async () => {
+  const cluster = await SimCluster.start()
+  await cluster.pass(500)
+  cluster.kill(3)
+  const raft = { host: 'node-3', port: 7000 }
+  const peers = cluster.ids.map((nodeId) => ({
+    nodeId,
+    ...(nodeId === 3 ? raft : cluster.raftAddress(nodeId)),
+  }))
+  cluster.options.set(3, { cluster: { raft, peers, secret: SIM_SECRET } })
+  await cluster.boot(3)
+  assert.deepEqual(cluster.node(3).readiness(), { ready: true })
+})

@@ -1,0 +1,56 @@
+// Stops a node that serves in the place of another cluster's member, and keeps it from starting again until an operator has decided
+// (law R6, decision 0058). The reason is kept as plain text in the data directory; no data is deleted.
+
+import { hostPort } from '../../base/hosts.ts'
+import type { MemberList } from '../../cluster/membership/member-list.ts'
+import type { Disk } from '../../env/disk.ts'
+import type { Env } from '../../env/env.ts'
+import { readFileIfThere, writeFileWhole } from '../../storage/files.ts'
+
+export const WRONG_CLUSTER_FILE = 'wrong-cluster.txt'
+
+/** The data directory was found to be of another cluster than the one that expects this node. Starting it again can't help. */
+export class WrongClusterError extends Error {
+  override readonly name = 'WrongClusterError'
+}
+
+/** Fails with WrongClusterError or DiskError. */
+export async function refuseWrongCluster(disk: Disk, dataDir: string): Promise<void> {
+  if ((await disk.stat(dataDir))?.kind !== 'directory') return
+  const bytes = await readFileIfThere(disk, `${dataDir}/${WRONG_CLUSTER_FILE}`)
+  if (bytes === undefined) return
+  throw new WrongClusterError(explained(dataDir, new TextDecoder().decode(bytes).trim()))
+}
+
+export class WrongClusterStop {
+  readonly #env: Pick<Env, 'disk' | 'host'>
+  readonly #dataDir: string
+  #isStopping = false
+
+  constructor(env: Pick<Env, 'disk' | 'host'>, dataDir: string) {
+    this.#env = env
+    this.#dataDir = dataDir
+  }
+
+  /** Ends the process, also if the reason can't be stored. */
+  stop(own: MemberList, other: MemberList): void {
+    if (this.#isStopping) return
+    this.#isStopping = true
+    const { disk, host } = this.#env
+    const members = other.members.map((member) => `${member.nodeId}@${hostPort(member)}`)
+    const reason =
+      `it holds the cluster ${own.clusterId}, which has taken the node ids and addresses of the founders of the cluster ` +
+      `${other.clusterId} (${members.join(', ')})`
+    const message = explained(this.#dataDir, reason)
+    const bytes = new TextEncoder().encode(`${reason}\n`)
+    void writeFileWhole(disk, this.#dataDir, WRONG_CLUSTER_FILE, bytes).then(
+      () => host.fatal(message),
+      (error: unknown) => host.fatal(message, error),
+    )
+  }
+}
+
+const explained = (dataDir: string, reason: string): string =>
+  `${dataDir} must not be served: ${reason}. This happens when a node starts on an empty or a wrong data directory, as after a ` +
+  'failed mount. Start the node with its own directory; records that it has acknowledged since are only in this one. If this is meant ' +
+  `to be a separate cluster, give it another cluster secret and delete ${dataDir}/${WRONG_CLUSTER_FILE}`
