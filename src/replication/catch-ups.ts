@@ -58,12 +58,41 @@ export class CatchUps {
   }
 }
 
-/** An estimate: within a segment, records are taken to be of equal size. */
-export function bytesAbove(segments: readonly SegmentInfo[], from: Offset): number {
+/** How much a learner has of the segment that it is copying. */
+export interface CopiedBytes {
+  readonly baseOffset: Offset
+  readonly bytes: number
+}
+
+/** Of a learner whose log ends at `end`; exact at the start of a segment. */
+export function estimatedCopy(segments: readonly SegmentInfo[], end: Offset): CopiedBytes {
+  const segment = segments.findLast(({ baseOffset }) => baseOffset <= end)
+  if (segment === undefined) return { baseOffset: end, bytes: 0 }
+  return { baseOffset: segment.baseOffset, bytes: segment.bytes - bytesAbove([segment], end) }
+}
+
+/** After the learner has acknowledged further bytes, up to the offset `end`. */
+export function withCopied(
+  copied: CopiedBytes,
+  segments: readonly SegmentInfo[],
+  { end, bytes }: { readonly end: Offset; readonly bytes: number },
+): CopiedBytes {
+  const { baseOffset } = segments.findLast((segment) => segment.baseOffset < end) ?? copied
+  return { baseOffset, bytes: baseOffset === copied.baseOffset ? copied.bytes + bytes : bytes }
+}
+
+/** Within a segment, records are taken to be of equal size, unless `copied` has counted that segment's bytes. */
+export function bytesAbove(
+  segments: readonly SegmentInfo[],
+  from: Offset,
+  copied?: CopiedBytes,
+): number {
   let sum = 0
   for (const { baseOffset, endOffset, bytes } of segments) {
     if (endOffset <= from) continue
-    sum += baseOffset >= from ? bytes : (bytes * (endOffset - from)) / (endOffset - baseOffset)
+    if (baseOffset >= from) sum += bytes
+    else if (copied?.baseOffset === baseOffset && copied.bytes < bytes) sum += bytes - copied.bytes
+    else sum += (bytes * (endOffset - from)) / (endOffset - baseOffset)
   }
   return Math.round(sum)
 }

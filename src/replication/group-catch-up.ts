@@ -6,7 +6,14 @@ import type { LocalBytes } from '../raft/events.ts'
 import type { Raft } from '../raft/raft.ts'
 import type { StoredLog } from '../storage/store.ts'
 import type { ThrottledSides } from './catch-up-throttle.ts'
-import { bytesAbove, type CatchUp, RateMeter } from './catch-ups.ts'
+import {
+  bytesAbove,
+  type CatchUp,
+  type CopiedBytes,
+  estimatedCopy,
+  RateMeter,
+  withCopied,
+} from './catch-ups.ts'
 import type { Followers } from './followers.ts'
 import type { WireBatch } from './group-codec.ts'
 import type { GroupNode } from './group-node.ts'
@@ -32,6 +39,8 @@ interface Learner {
   readonly meter: RateMeter
   /** How far its node has verified the bucket. */
   remoteStart: Offset | 'unknown' | 'asking'
+  /** Counted while it catches up, because offsets say little about bytes where records differ in size. */
+  copied: CopiedBytes | undefined
 }
 
 export class GroupCatchUp {
@@ -45,17 +54,26 @@ export class GroupCatchUp {
   /** For an append from that offset. Undefined: it needs no permit. */
   throttleOf(to: NodeId, from: Offset): ThrottledSides | undefined {
     const { node, group, stored, raft, followers } = this.#options
-    if (from >= raft.commit.offset || stored.priority === 'metadata') return undefined
+    if (from >= raft.commit.offset || stored.priority === 'metadata') return this.#uncounted(to)
     // Producers are waiting while the voters change.
-    if (raft.changingVoters || followers.isCaughtUp(to, CAUGHT_UP_MS)) return undefined
+    if (raft.changingVoters || followers.isCaughtUp(to, CAUGHT_UP_MS)) return this.#uncounted(to)
     const sides = node.throttle.config.sidesOf(group, to)
-    if (followers.isLearner(to)) return { ...sides, reassignment: true }
+    if (followers.isLearner(to)) {
+      this.#learner(to).copied ??= estimatedCopy(stored.segments(), from)
+      return { ...sides, reassignment: true }
+    }
     if (!sides.leader && !sides.follower) return undefined
     // Producers would wait for the throttle if commits needed this voter.
     const isSpare = followers.voterSet.hasQuorum(
       (voter) => voter === node.nodeId || followers.isCaughtUp(voter, CAUGHT_UP_MS),
     )
     return isSpare ? sides : undefined
+  }
+
+  /** The bytes of an append without a permit are not reported to `acknowledged`. */
+  #uncounted(to: NodeId): undefined {
+    const learner = this.#learners.get(to)
+    if (learner !== undefined) learner.copied = undefined
   }
 
   /** The bytes that the follower is planned from. Undefined: a learner's node is still verifying the bucket. */
@@ -75,8 +93,13 @@ export class GroupCatchUp {
 
   /** The follower has that many more bytes durably. */
   acknowledged(from: NodeId, bytes: number): void {
-    const { node, followers } = this.#options
-    if (followers.isLearner(from)) this.#learner(from).meter.add(bytes, node.clock.monotonicMs())
+    const { node, stored, raft, followers } = this.#options
+    if (!followers.isLearner(from)) return
+    const learner = this.#learner(from)
+    learner.meter.add(bytes, node.clock.monotonicMs())
+    const end = raft.followers.get(from)?.match.offset
+    if (learner.copied === undefined || end === undefined) return
+    learner.copied = withCopied(learner.copied, stored.segments(), { end, bytes })
   }
 
   /** Its node is down, or it is a learner no more. */
@@ -95,10 +118,10 @@ export class GroupCatchUp {
     return learners.map(([nodeId, { match }]) => {
       const segments = stored.segments()
       const bytesTotal = bytesAbove(segments, 0 as Offset)
-      const meter = this.#learners.get(nodeId)?.meter
+      const { meter, copied } = this.#learners.get(nodeId) ?? {}
       return {
         ...{ log: group, leader: node.nodeId, nodeId, bytesTotal },
-        bytesDone: bytesTotal - bytesAbove(segments, match.offset),
+        bytesDone: bytesTotal - bytesAbove(segments, match.offset, copied),
         bytesPerSecond: meter?.bytesPerSecond(node.clock.monotonicMs()) ?? 0,
       }
     })
@@ -123,7 +146,7 @@ export class GroupCatchUp {
     let learner = this.#learners.get(nodeId)
     if (learner === undefined) {
       const meter = new RateMeter(this.#options.node.clock.monotonicMs())
-      learner = { meter, remoteStart: 'unknown' }
+      learner = { meter, remoteStart: 'unknown', copied: undefined }
       this.#learners.set(nodeId, learner)
     }
     return learner

@@ -231,7 +231,9 @@ export class ReassignmentTracker {
     groups.forEach(({ id, reassignment: { startedMs, step } }, i) => {
       const { state, bytes, bytesCopied } = moves[i]!
       if (state === 'queued' && isAnyRunning) return
-      const now = { stage: `${startedMs} ${step?.id}`, bytesRemaining: bytes - bytesCopied, atMs }
+      // A new leader estimates what the learner had before, so its figures don't compare with its predecessor's.
+      const stage = `${startedMs} ${step?.id} ${this.#reports.get(id)?.catchUps[0]?.leader}`
+      const now = { stage, bytesRemaining: bytes - bytesCopied, atMs }
       const best = this.#marks.get(id)
       const mark =
         best?.stage === now.stage && best.bytesRemaining <= now.bytesRemaining ? best : now
