@@ -61,8 +61,8 @@ export class ReassignmentDriver {
   #isPassDue = false
   /** Targets are planned on a tick or a change of the members, not after every step: that may scan all partitions. */
   #areTargetsDue = true
-  /** The image in which no target had to change while no node was leaving. */
-  #settled: MetadataImage | undefined
+  /** The image in which no target had to change while no node was leaving, and the nodes that were up then. */
+  #settled: { readonly image: MetadataImage; readonly up: string } | undefined
   #closed = false
 
   constructor(options: ReassignmentDriverOptions) {
@@ -156,7 +156,8 @@ export class ReassignmentDriver {
         targets.set(METADATA_LOG_ID, withNewTarget(quorum, voters, moment))
       }
     }
-    if (image === this.#settled) return targets
+    const up = nodes.flatMap((node) => (node.up ? node.nodeId : [])).join()
+    if (image === this.#settled?.image && up === this.#settled.up) return targets
     const moves = planTargets(image, { nodes, isGone, broker: configs() }, TARGETS_PER_PASS_MAX)
     for (const { topic: name, partition, to } of moves) {
       const topic = image.topics.get(name)!
@@ -166,7 +167,7 @@ export class ReassignmentDriver {
         withNewTarget(group, votersOn(image, group, to), moment),
       )
     }
-    if (moves.length === 0 && image.reassignments.size === 0) this.#settled = image
+    if (moves.length === 0 && image.reassignments.size === 0) this.#settled = { image, up }
     this.#areTargetsDue ||= moves.length === TARGETS_PER_PASS_MAX || targets.has(METADATA_LOG_ID)
     return targets
   }

@@ -145,7 +145,7 @@ class TargetPlanner {
     const group = membershipOf(partition)
     const voters = nodeIdsOf(group.voters)
     const target = nodeIdsOf(targetOf(group))
-    const sizeMin = replicationFactorMin(this.#image, topic, this.#context)
+    const sizeMin = this.#sizeMin(topic, target)
     // Only a reassignment that the cluster itself needs gives up on a node; one that a user chose waits for it.
     const isNeeded = voters.length < sizeMin || !voters.every((id) => this.#isStaying(id))
     const stays = (id: NodeId): boolean =>
@@ -170,6 +170,13 @@ class TargetPlanner {
     const all = [...replaced, ...added]
     const first = size > target.length ? partition.index % size : 0
     return [...all.slice(first), ...all.slice(0, first)]
+  }
+
+  /** An internal topic grows only onto nodes that are up: a move to a dead node would be blocked for as long as it is dead. */
+  #sizeMin(topic: TopicImage, target: readonly NodeId[]): number {
+    if (!topic.isInternal) return 0
+    const nodes = this.#context.nodes.filter(({ nodeId, up }) => up || target.includes(nodeId))
+    return replicationFactorMin(this.#image, topic, { ...this.#context, nodes })
   }
 
   /** Drops the nodes that are down first, then the last ones. */
