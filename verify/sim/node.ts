@@ -94,7 +94,7 @@ export class SimNode {
   hasRaftPort: boolean
   /** Whether it is started without a node id, so that the controller assigns one. */
   omitsNodeId = false
-  /** While true, it is started with `--join` on an empty directory. The cluster must refuse it. */
+  /** While true, it is started on an empty directory, with `--join` unless it is the only founder. The cluster must refuse it. */
   isUnmounted = false
   /** Whether the cluster has removed it, after which it may refuse to run. */
   isRemoved: () => boolean = () => false
@@ -240,7 +240,9 @@ export class SimNode {
     const founders = Array.from({ length: this.#plan.nodes }, (_, i) => i + 1)
     const addressOf = (id: number) => ({ host: nodeHost(id), port: RAFT_PORT })
     const others = founders.filter((id) => id !== this.id)
-    const join = (this.#seeds ?? (this.isUnmounted ? others : undefined))?.map(addressOf)
+    const join = (this.#seeds ?? (this.isUnmounted && others.length > 0 ? others : undefined))?.map(
+      addressOf,
+    )
     const peers = founders.map((nodeId) => ({ nodeId, ...addressOf(nodeId) }))
     return {
       raft: { host: this.#listensOn.host, port: RAFT_PORT },

@@ -4,6 +4,7 @@ import { asOffset } from '../../../src/base/brand.ts'
 import { Level } from '../../../src/base/format-level.ts'
 import { VoterSet } from '../../../src/base/voter-set.ts'
 import { ClusterNode } from '../../../src/cluster/cluster-node.ts'
+import { FoundingDelay } from '../../../src/cluster/founding-delay.ts'
 import { METADATA_LOG_ID } from '../../../src/controller/metadata-image.ts'
 import { ProgressTracker } from '../../../src/raft/progress-tracker.ts'
 import { Raft } from '../../../src/raft/raft.ts'
@@ -273,6 +274,13 @@ const OF_NODES: readonly MembershipBug[] = [
         const address = isFounder ? { ...request.address, port: 1 } : request.address
         return original(directoryId, { ...request, address })
       }),
+  },
+  {
+    name: 'founds-without-listening',
+    what: 'an empty sole founder founds a cluster before the members of its old one can call',
+    foundAs: 'node-with-amnesia',
+    scenario: 'grow',
+    plant: () => replaceGetter(FoundingDelay.prototype, 'isOver', () => true),
   },
 ]
 

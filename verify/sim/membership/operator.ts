@@ -21,6 +21,8 @@ import type { WorkloadWorld } from '../workload/world.ts'
 
 const RESPONSE_MS_MAX = 500
 const RETRY_MS = 100
+/** Longer than a founder listens before it founds a cluster. */
+const UNMOUNTED_MS = 3_000
 /** Read once, because a planted bug changes it. */
 const LEVEL = Level.MEMBERSHIP
 
@@ -123,6 +125,24 @@ export class Operator {
     node.kill(0)
     node.isUnmounted = false
     this.world.count('failed mounts')
+  }
+
+  /** Likewise for the only founder, which has no `--join`. It relies on being dialled, so no other fault may be active. */
+  async failFounderMount(): Promise<void> {
+    const { world } = this
+    const founder = world.rig.machines[0]!
+    world.note(`the founder ${founder.id} loses its mount`)
+    founder.kill(0)
+    founder.isUnmounted = true
+    const untilMs = world.nowMs + UNMOUNTED_MS
+    await world.until(() => founder.isUp || world.nowMs >= untilMs)
+    if (founder.isUp) {
+      const text = 'it serves a second cluster on an empty directory'
+      world.report({ name: 'node-with-amnesia', where: founder.host.name, text })
+    }
+    founder.kill(0)
+    founder.isUnmounted = false
+    world.count('failed mounts of a sole founder')
   }
 
   /** One random reassignment, cancellation or change of a replication factor. */

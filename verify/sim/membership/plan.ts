@@ -14,7 +14,7 @@ import {
 const MACHINES = {
   /** Partitions move among fixed nodes, with any replication factor. */
   reassign: { nodes: 4, spares: 0 },
-  /** A single node grows to three. */
+  /** A single node grows to three, and then starts on an empty directory. */
   grow: { nodes: 1, spares: 2 },
   /** A node joins, and then a founder or the controller is removed. */
   replace: { nodes: 3, spares: 1 },

@@ -32,7 +32,11 @@ const COUNTERS = [
     'trims after a voter change',
     'log resets below a held commit',
   ],
-  ...['balanced clusters', 'reassignments tried below the level'],
+  ...[
+    'balanced clusters',
+    'reassignments tried below the level',
+    'failed mounts of a sole founder',
+  ],
   ...MOVE_STEPS.map(killedAt),
 ]
 
@@ -110,12 +114,14 @@ class MembershipWorkload implements Workload {
     if (!(await world.stage(busy, Infinity, waitsFor))) return
     await this.#clients.finish()
     if (!(await world.stage(this.#played, CHANGES_MS_MAX, waitsFor))) return
-    const settled = world.until(() => unsettled(world) === undefined)
-    await world.stage(
-      settled,
-      STAGE_MS_MAX,
-      late(() => unsettled(world) ?? 'it settled too late'),
-    )
+    const settle = (): Promise<boolean> =>
+      world.stage(
+        world.until(() => unsettled(world) === undefined),
+        STAGE_MS_MAX,
+        late(() => unsettled(world) ?? 'it settled too late'),
+      )
+    if (!(await settle()) || this.#scenario !== 'grow') return
+    if (await world.stage(this.#operator.failFounderMount(), STAGE_MS_MAX, waitsFor)) await settle()
   }
 
   #checkRegularly(): void {
