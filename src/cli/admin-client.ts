@@ -1,4 +1,5 @@
-// The commands' talk with a cluster over HTTP: any node answers, so where one does not, the next is asked.
+// The commands' talk with a cluster over HTTP: any node answers, so where one does not, the next is asked. A request that
+// is safe to repeat is repeated while the cluster elects a leader or a node is away.
 
 import type { Command } from 'commander'
 import type { AnswerOf } from '../admin/api/operation.ts'
@@ -31,8 +32,29 @@ import type { SecretReader } from './secret.ts'
 /** Status is answered from memory. */
 const HASTY_MS = 2000
 
+/** Requests are repeated for so many times `--timeout`: longer than an election, or the restart of a node. */
+const TIMEOUTS_TO_RETRY = 3
+const RETRY_MS = 250
+/** While no node has answered, a broken connection more likely means a wrong address or protocol. */
+const UNANSWERED_ATTEMPTS_MAX = 3
+
 /** No address gave an answer; another time one may. */
 export class NobodyAnswers extends Failure {}
+
+/** A node was reached, but a condition that usually passes by itself kept it from answering. */
+class PassingFailure extends NobodyAnswers {
+  readonly mayBeDone: boolean
+
+  constructor(message: string, mayBeDone: boolean) {
+    super(message)
+    this.mayBeDone = mayBeDone
+  }
+}
+
+export interface AskOptions {
+  /** For a caller that repeats the request itself. */
+  readonly once?: boolean
+}
 
 export type CallHttp = (address: Address, call: HttpCall) => Promise<HttpAnswer>
 
@@ -110,6 +132,8 @@ export class AdminClient {
   readonly #timeoutMs: number
   readonly #entry: Entry
   #addresses: readonly Address[]
+  /** Until then, an address at which nothing listens is taken for a wrong one. */
+  #hasAnswered = false
 
   private constructor(
     world: AdminWorld,
@@ -128,8 +152,9 @@ export class AdminClient {
     return new AdminClient(world, timeoutMs, { addresses, entry })
   }
 
-  status(): Promise<ClusterStatus> {
-    return this.#ask<ClusterStatus>('GET', '')
+  /** As a command's first request it is not repeated, so that it tells at once what is wrong. */
+  status({ once = !this.#hasAnswered }: AskOptions = {}): Promise<ClusterStatus> {
+    return this.#retrying(() => this.#ask<ClusterStatus>('GET', ''), { once })
   }
 
   /** What each node that answers says itself. */
@@ -150,7 +175,9 @@ export class AdminClient {
     let after = ''
     for (;;) {
       const path = `?partitions=true${filter}${after}`
-      const { page } = await this.#ask<{ readonly page: PartitionPage }>('GET', path)
+      const { page } = await this.#retrying(() =>
+        this.#ask<{ readonly page: PartitionPage }>('GET', path),
+      )
       yield* page.partitions
       if (page.next === null) return
       after = `&after=${encodeURIComponent(page.next)}`
@@ -168,7 +195,7 @@ export class AdminClient {
   }
 
   losses(): Promise<Losses> {
-    return this.#ask<Losses>('GET', '/losses')
+    return this.#retrying(() => this.#ask<Losses>('GET', '/losses'))
   }
 
   /** After `losses`, which found a node that answers. */
@@ -177,18 +204,25 @@ export class AdminClient {
   }
 
   /** A GET below `/cluster` for which the node asks other nodes, so it gets the whole timeout. */
-  query<T>(name: 'reassignments' | 'balance' | 'removal', fields: Query): Promise<T> {
+  query<T>(
+    name: 'reassignments' | 'balance' | 'removal',
+    fields: Query,
+    options: AskOptions = {},
+  ): Promise<T> {
     const pairs = Object.entries(fields).flatMap(([key, value]) =>
       value === undefined ? [] : `${key}=${encodeURIComponent(value)}`,
     )
-    return this.#ask<T>('GET', `/${name}?${pairs.join('&')}`, undefined, { isSlow: true })
+    const path = `/${name}?${pairs.join('&')}`
+    return this.#retrying(() => this.#ask<T>('GET', path, undefined, { isSlow: true }), options)
   }
 
   /** Sets a dynamic broker config for all nodes; null resets it. */
   async setConfig(name: string, value: string | null): Promise<void> {
-    if (this.#addresses.length > 1) await this.status()
     const body = value === null ? { unset: [name] } : { set: { [name]: value } }
-    await this.#ask('PATCH', '/configs', body, { base: API_PATH })
+    await this.#retrying(async () => {
+      await this.#findNode()
+      await this.#ask('PATCH', '/configs', body, { base: API_PATH })
+    })
   }
 
   /** From now on, the other nodes are asked too when no given address responds. */
@@ -200,14 +234,50 @@ export class AdminClient {
       )
       // The loopback address of a remote node leads to something else from here.
       .filter(({ host }) => isLocal || !isLoopback(host))
-    this.#addresses = [...this.#addresses, ...others]
+    const known = new Set(this.#addresses.map(hostPort))
+    this.#addresses = [...this.#addresses, ...others.filter((one) => !known.has(hostPort(one)))]
   }
 
   /** Also asks the node that an answer names as the one that can do it. */
-  async change<T>(verb: ChangeVerb, body: unknown): Promise<T> {
-    // Finds one that answers, so that a change is not sent to one that does not and may carry it out later.
-    if (this.#addresses.length > 1) await this.status()
-    return this.#ask<T>('POST', `/${verb}`, body)
+  change<T>(
+    verb: ChangeVerb,
+    body: unknown,
+    { isRepeatable = verb !== 'claim-tiers' } = {},
+  ): Promise<T> {
+    const attempt = async (): Promise<T> => {
+      await this.#findNode()
+      return this.#ask<T>('POST', `/${verb}`, body, { isRepeatable })
+    }
+    // A check of the object store may take any time, and must not run several times at once.
+    return this.#retrying(attempt, { isRepeatable, once: verb === 'check-tiers' })
+  }
+
+  /** Finds a node that answers, so that a change is not sent to one that does not and may carry it out later. */
+  async #findNode(): Promise<void> {
+    if (this.#addresses.length > 1) await this.status({ once: true })
+  }
+
+  /** Throws the last failure. What is not repeatable is repeated only while it is certainly not done. */
+  async #retrying<T>(
+    attempt: () => Promise<T>,
+    { once = false, isRepeatable = true }: AskOptions & { readonly isRepeatable?: boolean } = {},
+  ): Promise<T> {
+    const { env, say } = this.#world
+    let untilMs: number | undefined
+    for (let attempts = 1; ; attempts++) {
+      try {
+        return await attempt()
+      } catch (error) {
+        if (once || !(error instanceof PassingFailure)) throw error
+        if (error.mayBeDone && !isRepeatable) throw error
+        if (!this.#hasAnswered && attempts >= UNANSWERED_ATTEMPTS_MAX) throw error
+        const nowMs = env.clock.monotonicMs()
+        if (untilMs === undefined) say(`retrying: ${error.message}`)
+        untilMs ??= nowMs + TIMEOUTS_TO_RETRY * this.#timeoutMs
+        if (nowMs >= untilMs) throw error
+      }
+      await new Promise<void>((resolve) => void env.timers.after(RETRY_MS, resolve))
+    }
   }
 
   /** Fails with Failure. An address that answers is asked first from then on. */
@@ -215,7 +285,7 @@ export class AdminClient {
     method: HttpCall['method'],
     path: string,
     body?: unknown,
-    { base = CLUSTER_PATH, isSlow = false } = {},
+    { base = CLUSTER_PATH, isSlow = false, isRepeatable = true } = {},
   ): Promise<T> {
     const left = [...this.#addresses]
     const errors = new Map<string, Error | ErrorBody>()
@@ -223,6 +293,7 @@ export class AdminClient {
       if (errors.has(hostPort(address))) continue
       const hasty = method === 'GET' && left.length > 0 && !isSlow
       const outcome = await this.#askOne(address, { method, base, path, body, hasty })
+      this.#hasAnswered ||= outcome.kind !== 'silent'
       if (outcome.kind === 'answer') {
         const first = address
         this.#addresses = [first, ...this.#addresses.filter((other) => other !== first)]
@@ -233,6 +304,13 @@ export class AdminClient {
         NEW_PATHS.some((one) => path.startsWith(one)) &&
         outcome.kind === 'error' &&
         outcome.error.code === 'NOT_FOUND'
+      if (outcome.kind === 'error' && isUndecided(outcome.error)) {
+        throw new PassingFailure(outcome.error.message, true)
+      }
+      if (outcome.kind === 'silent' && !isRepeatable && wasConnected(outcome.error)) {
+        const text = `${hostPort(address)}: ${outcome.error.message}; the change may still take effect`
+        throw new PassingFailure(text, true)
+      }
       if (outcome.kind === 'error' && !isOlder && !asksElsewhere(outcome.error)) {
         throw new Failure(this.#explained(outcome.error))
       }
@@ -241,7 +319,13 @@ export class AdminClient {
       const other = node === undefined ? undefined : await this.#addressOf(address, node)
       if (other !== undefined) left.unshift(other)
     }
-    throw new NobodyAnswers(nobodyDid(errors))
+    const mayPass = [...errors.values()].some((error) =>
+      error instanceof NetError
+        ? this.#hasAnswered || wasConnected(error)
+        : 'code' in error && error.code !== 'INTERNAL',
+    )
+    const text = nobodyDid(errors)
+    throw mayPass ? new PassingFailure(text, false) : new NobodyAnswers(text)
   }
 
   async #askOne(
@@ -307,6 +391,16 @@ const OLDER_NODE = 'that node runs an older version; upgrade it first'
 /** Another node may know, or be able to do, what this one does not. */
 function asksElsewhere({ code }: ErrorBody): boolean {
   return ['NOT_LEADER', 'NO_LEADER', 'NOT_READY', 'INTERNAL'].includes(code)
+}
+
+/** The node could not learn whether the controller or the leader has done it. */
+function isUndecided({ code }: ErrorBody): boolean {
+  return ['TIMED_OUT', 'REQUEST_TIMED_OUT', 'UNREACHABLE', 'NOT_CONTROLLER'].includes(code)
+}
+
+/** The request may have arrived. */
+function wasConnected({ code }: NetError): boolean {
+  return ['ECONNRESET', 'EPIPE', 'ETIMEDOUT'].includes(code)
 }
 
 function outcomeOf({ status, body }: HttpAnswer, address: Address): Outcome {

@@ -7,10 +7,12 @@ import { createPartitions } from '../protocol/messages/create-partitions.ts'
 import { createTopics } from '../protocol/messages/create-topics.ts'
 import { deleteRecords } from '../protocol/messages/delete-records.ts'
 import { deleteTopics } from '../protocol/messages/delete-topics.ts'
-import { KafkaError, throwIfError } from './client-error.ts'
+import { ZERO_UUID } from '../protocol/schema.ts'
+import { KafkaError, RequestError, throwIfError } from './client-error.ts'
 import type { Cluster, TopicInfo } from './cluster.ts'
 import type { BrokerConnection } from './connection.ts'
 import { byLeader, byTopic, type TopicPartition } from './partition-offsets.ts'
+import { repeatedChange } from './repeated-change.ts'
 import { retrying } from './retrying.ts'
 
 /** Why a node refuses DeleteRecords with POLICY_VIOLATION; that response has no message. */
@@ -56,15 +58,19 @@ export async function describeTopics(
   })
 }
 
-/** Not tried again once it may have been done, since the answer would then be that the topic exists. */
+export interface ChangeOptions {
+  /** An attempt with an unknown outcome is repeated, and counts as success if it has taken effect. Default: its error is thrown. */
+  readonly repeat?: boolean
+}
+
 export async function createTopic(
   cluster: Cluster,
   topic: NewTopic,
-  options: { readonly validateOnly?: boolean } = {},
+  options: ChangeOptions & { readonly validateOnly?: boolean } = {},
 ): Promise<CreatedTopic> {
   const { name, partitions = -1, replicationFactor = -1, configs = {} } = topic
   const replaced = cluster.replacingTopic(name)
-  const answer = await atController(cluster, false, async (connection) => {
+  const create = async (connection: BrokerConnection) => {
     const response = await connection.request(createTopics, () => ({
       topics: [
         {
@@ -79,39 +85,86 @@ export async function createTopic(
       validateOnly: options.validateOnly ?? false,
     }))
     return checked(response.topics[0], `create topic ${name}`)
-  })
+  }
+  const answer =
+    options.repeat === true
+      ? ((await atController(cluster, true, repeatedChange('TOPIC_ALREADY_EXISTS', create))) ??
+        (await foundAsCreated(cluster, topic)))
+      : await atController(cluster, false, create)
   const { topicId, numPartitions } = answer
   if (options.validateOnly !== true) replaced(topicId)
   return { name, topicId, partitions: numPartitions, replicationFactor: answer.replicationFactor }
 }
 
+/** A topic with another layout is somebody else's. */
+async function foundAsCreated(
+  cluster: Cluster,
+  { name, partitions = -1, replicationFactor = -1 }: NewTopic,
+): Promise<{ topicId: string; numPartitions: number; replicationFactor: number }> {
+  // The node that responds may not have heard of the topic yet.
+  const [found] = await retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
+    describeTopics(cluster, [name]),
+  )
+  const { topicId, partitions: all } = found!
+  const replicas = all[0]?.replicas.length ?? 0
+  if (![-1, all.length].includes(partitions) || ![-1, replicas].includes(replicationFactor)) {
+    throw new KafkaError(ErrorCode.TOPIC_ALREADY_EXISTS, `create topic ${name}`)
+  }
+  return { topicId, numPartitions: all.length, replicationFactor: replicas }
+}
+
 /** Up to `count` partitions in all. */
-export async function growTopic(cluster: Cluster, name: string, count: number): Promise<void> {
-  await atController(cluster, false, async (connection) => {
+export async function growTopic(
+  cluster: Cluster,
+  name: string,
+  count: number,
+  { repeat = false }: ChangeOptions = {},
+): Promise<void> {
+  const grow = async (connection: BrokerConnection) => {
     const response = await connection.request(createPartitions, () => ({
       topics: [{ name, count, assignments: null }],
       timeoutMs: cluster.requestTimeoutMs,
       validateOnly: false,
     }))
     return checked(response.results[0], `add partitions to topic ${name}`)
-  })
+  }
+  const attempt = repeat ? repeatedChange('INVALID_PARTITIONS', grow) : grow
+  if ((await atController(cluster, repeat, attempt)) !== undefined) return
+  const [found] = await describeTopics(cluster, [name])
+  // The count was refused for another reason, which one more request tells.
+  if (found!.partitions.length !== count) await atController(cluster, false, grow)
 }
 
 /** Since it, topics may be named by id, and names are nullable. */
 const DELETE_STATES_SINCE = 6
 
-export async function deleteTopic(cluster: Cluster, name: string): Promise<void> {
+/** Only a deletion by id is repeated: by then the name may be another topic's. */
+export async function deleteTopic(
+  cluster: Cluster,
+  name: string,
+  { repeat = false }: ChangeOptions = {},
+): Promise<void> {
+  const topicId = repeat ? await deletableId(cluster, name) : ZERO_UUID
+  const isById = topicId !== ZERO_UUID
   const replaced = cluster.replacingTopic(name)
-  await atController(cluster, false, async (connection) => {
+  const remove = async (connection: BrokerConnection) => {
     const response = await connection.request(deleteTopics, (version) => ({
       ...(version < DELETE_STATES_SINCE
         ? { topicNames: [name] }
-        : { topics: [{ name, topicId: 'AAAAAAAAAAAAAAAAAAAAAA' }] }),
+        : { topics: [{ name: isById ? null : name, topicId }] }),
       timeoutMs: cluster.requestTimeoutMs,
     }))
     return checked(response.responses[0], `delete topic ${name}`)
-  })
+  }
+  await atController(cluster, isById, isById ? repeatedChange('UNKNOWN_TOPIC_ID', remove) : remove)
   replaced()
+}
+
+/** The zero id if the responding node does not know the topic; the controller then decides by name. */
+async function deletableId(cluster: Cluster, name: string): Promise<string> {
+  const timeoutMs = cluster.requestTimeoutMs
+  const { topics } = await retrying(cluster, { timeoutMs }, () => cluster.refresh([name]))
+  return topics.find((topic) => topic.name === name && topic.errorCode === 0)?.topicId ?? ZERO_UUID
 }
 
 /**
@@ -148,7 +201,7 @@ export async function deleteRecordsBefore(
 }
 
 /** Calls the controller until it works; looks for another where the one known is none any more. */
-export function atController<T>(
+export async function atController<T>(
   cluster: Cluster,
   repeatable: boolean,
   attempt: (connection: BrokerConnection) => Promise<T>,
@@ -156,7 +209,9 @@ export function atController<T>(
   const timeoutMs = cluster.requestTimeoutMs
   const limits = { timeoutMs, repeatable, final: 'UNKNOWN_TOPIC_OR_PARTITION' as const }
   let elsewhere = false
-  return retrying(cluster, limits, async () => {
+  let attempts = 0
+  const ask = async (): Promise<T> => {
+    attempts++
     try {
       return await attempt(await cluster.controllerConnection(elsewhere))
     } catch (error) {
@@ -164,7 +219,15 @@ export function atController<T>(
       elsewhere = !elsewhere
       throw error
     }
-  })
+  }
+  try {
+    return await retrying(cluster, limits, ask)
+  } catch (error) {
+    // A controller that hangs uses up the whole time with one attempt, and has a successor by now.
+    const hasHung = attempts === 1 && error instanceof RequestError && error.fault === 'timed-out'
+    if (!repeatable || !hasHung) throw error
+    return retrying(cluster, limits, ask)
+  }
 }
 
 function checked<T extends { readonly errorCode: number; readonly errorMessage: string | null }>(

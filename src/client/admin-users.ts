@@ -12,6 +12,8 @@ import {
 import { atController } from './admin-topics.ts'
 import { KafkaError, throwIfError } from './client-error.ts'
 import type { Cluster } from './cluster.ts'
+import type { BrokerConnection } from './connection.ts'
+import { repeatedChange } from './repeated-change.ts'
 
 export interface ListedUser {
   readonly name: string
@@ -76,11 +78,11 @@ async function alter(cluster: Cluster, name: string, changes: Changes): Promise<
 }
 
 function alterAtOnce(cluster: Cluster, name: string, changes: Changes): Promise<void> {
-  const repeatable = changes.deletions.length === 0
-  return atController(cluster, repeatable, async (connection) => {
+  const change = async (connection: BrokerConnection): Promise<void> => {
     const { results } = await connection.request(alterUserScramCredentials, () => changes)
     for (const { errorCode, errorMessage } of results) {
       throwIfError(errorCode, `user ${name}`, errorMessage)
     }
-  })
+  }
+  return atController(cluster, true, repeatedChange('RESOURCE_NOT_FOUND', change))
 }

@@ -13,7 +13,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { AdminResult } from '../cluster-admin.ts'
 import type { ReassignmentTracker } from './reassignment-tracker.ts'
 import { previewRemoval, stallReasons, withoutMoves } from './removal-preview.ts'
-import { NO_CONTROLLER, type AdminRefusal, refused, refusedBy } from './results.ts'
+import { NO_CONTROLLER, type AdminRefusal, isPassing, refused, refusedBy } from './results.ts'
 import type { RemovalOptions, RemovalReport, RemovalState } from './scaling-admin.ts'
 
 export interface ScalingParts {
@@ -34,6 +34,27 @@ export async function hasController({ controller, timers }: ScalingParts): Promi
     await new Promise<void>((resolve) => void timers.after(ELECTION_POLL_MS, resolve))
   }
   return true
+}
+
+const RETRY_MS = 200
+
+/** Repeats `attempt` for the time of an election, while it fails for a reason that passes. */
+export async function persistently<T>(
+  { timers }: Pick<ScalingParts, 'timers'>,
+  attempt: () => Promise<AdminResult<T>>,
+  mayPass: (refusal: AdminRefusal) => boolean = isPassing,
+): Promise<AdminResult<T>> {
+  let isOver = false
+  const deadline = timers.after(ELECTION_MS_MAX, () => (isOver = true))
+  try {
+    for (;;) {
+      const result = await attempt()
+      if (result.ok || isOver || !mayPass(result)) return result
+      await new Promise<void>((resolve) => void timers.after(RETRY_MS, resolve))
+    }
+  } finally {
+    deadline.cancel()
+  }
 }
 
 export class NodeRemoval {
@@ -65,6 +86,7 @@ export class NodeRemoval {
       state === 'member'
         ? await previewRemoval(this.#parts, departure)
         : withoutMoves(isIdle ? stallReasons(this.#parts, departure) : [])
+    if ('error' in preview) return preview
     const metadataVoter = metadataVoters().some((voter) => nodes.includes(voter))
     const facts = { up: probe.isUp(nodeId), metadataVoter }
     const { clusterId } = image
@@ -79,7 +101,9 @@ export class NodeRemoval {
     const departure = departureOf(controller.image, asNodeId(id), options)
     if ('error' in departure) return departure
     if (stateOfAll(controller.image, departure.nodes) === 'member') {
-      const { obstacles } = await previewRemoval(this.#parts, departure)
+      const preview = await previewRemoval(this.#parts, departure)
+      if ('error' in preview) return preview
+      const { obstacles } = preview
       if (obstacles.length > 0) return refused('REMOVAL_BLOCKED', obstacles.join('\n'))
     }
     for (const nodeId of departure.nodes) {
@@ -96,8 +120,12 @@ export class NodeRemoval {
     const departure = departureOf(image, asNodeId(id), options)
     if ('error' in departure) return departure
     for (const nodeId of departure.nodes.toReversed()) {
-      const result = await controller.changeMember({ kind: 'stay', nodeId })
-      if (result.errorCode !== ErrorCode.NONE) return refusedBy(result)
+      // Only this call knows that the node was leaving, and so which moves to cancel.
+      const stayed = await persistently(this.#parts, async () => {
+        const result = await controller.changeMember({ kind: 'stay', nodeId })
+        return result.errorCode === ErrorCode.NONE ? { ok: true, value: nodeId } : refusedBy(result)
+      })
+      if (!stayed.ok) return stayed
     }
     return {
       ok: true,

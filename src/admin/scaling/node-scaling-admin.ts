@@ -16,13 +16,15 @@ import {
 } from '../../controller/reassignment/membership.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { AdminResult } from '../cluster-admin.ts'
-import { hasController, NodeRemoval, type ScalingParts } from './node-removal.ts'
-import { NO_CONTROLLER, type AdminRefusal, refused, refusedBy } from './results.ts'
+import { hasController, NodeRemoval, persistently, type ScalingParts } from './node-removal.ts'
+import { NO_CONTROLLER, type AdminRefusal, refused, refusedAbout, refusedBy } from './results.ts'
 import type {
   BalanceReport,
+  NamingOptions,
   PartitionFilter,
   Reassignments,
   ReassignRequest,
+  RemovalOptions,
   RemovalReport,
   RemovalState,
   ScalingAdmin,
@@ -51,27 +53,46 @@ export class NodeScalingAdmin implements ScalingAdmin {
     return { ok: true, value: { replicas } }
   }
 
-  async cancelReassignments(filter: PartitionFilter): Promise<AdminResult<{ cancelled: number }>> {
+  async cancelReassignments(
+    filter: PartitionFilter,
+    options: NamingOptions = {},
+  ): Promise<AdminResult<{ cancelled: number }>> {
     return (
       unknownIn(this.#parts.controller.image, filter) ??
       this.#cancel(
         ({ topic, partition }) =>
           (filter.topic ?? topic.name) === topic.name &&
           (filter.partition ?? partition.index) === partition.index,
+        options,
       )
     )
   }
 
-  async balance({ execute }: { readonly execute: boolean }): Promise<AdminResult<BalanceReport>> {
+  async balance({
+    execute,
+    mayName = () => true,
+  }: NamingOptions & { readonly execute: boolean }): Promise<AdminResult<BalanceReport>> {
     const { controller, probe, timers } = this.#parts
     if (!(await hasController(this.#parts))) return NO_CONTROLLER
+    let mayPass = false
+    const proposed = await persistently(
+      this.#parts,
+      async () => {
+        const value = await proposeBalance(controller.image, probe, timers)
+        if (value.obstacle === undefined) return { ok: true, value }
+        mayPass = value.mayPass === true
+        return refused('BALANCE_BLOCKED', value.obstacle)
+      },
+      () => mayPass,
+    )
+    if (!proposed.ok) return proposed
     const { image } = controller
-    const proposal = await proposeBalance(image, probe, timers)
-    if (proposal.obstacle !== undefined) return refused('BALANCE_BLOCKED', proposal.obstacle)
+    const proposal = proposed.value
     const { moves, nodes } = proposal.plan
     if (execute) {
       const { started, refusal } = await submitMoves(controller, moves)
-      if (refusal !== undefined) return afterSome(refusedBy(refusal), started, 'started')
+      if (refusal !== undefined)
+        return afterSome(refusedAbout(refusal.topic, refusal, mayName), started, 'started')
     }
     let [copies, bytes] = [0, 0]
     for (const move of moves) {
@@ -97,27 +118,29 @@ export class NodeScalingAdmin implements ScalingAdmin {
     return this.#removal.start(nodeId, options)
   }
 
-  async keepNode(nodeId: number, options = {}): Promise<AdminResult<RemovalState>> {
+  async keepNode(nodeId: number, options: RemovalOptions = {}): Promise<AdminResult<RemovalState>> {
     const { controller, probe } = this.#parts
     const undone = await this.#removal.undo(nodeId, options)
     if (!undone.ok) return undone
     const kept = new Set(undone.value)
-    // A move must finish if it also evacuates another leaving node, or if cancelling it would put a replica on a node that is down.
+    // A move must finish if it also evacuates another leaving node, or if cancelling it would put a replica on a node that is down or can't take one.
     const stays = (id: NodeId): boolean => controller.image.members.get(id)?.leaving === false
-    const cancelled = await this.#cancel(({ reassignment: { original, target } }) => {
+    const isUndone = ({ reassignment: { original, target } }: MovingPartition): boolean => {
       const removed = nodeIdsOf(without(original, target))
       return (
         removed.some((id) => kept.has(id)) &&
         nodeIdsOf(original).every(stays) &&
-        removed.every((id) => probe.isUp(id))
+        removed.every((id) => probe.takesReplicas(id))
       )
-    })
+    }
+    const cancelled = await persistently(this.#parts, () => this.#cancel(isUndone, options))
     return cancelled.ok ? { ok: true, value: { state: 'member' } } : cancelled
   }
 
   /** Cancels all that it can, and fails with the first refusal. */
   async #cancel(
     matches: (moving: MovingPartition) => boolean,
+    { mayName = () => true }: NamingOptions,
   ): Promise<AdminResult<{ cancelled: number }>> {
     const { controller } = this.#parts
     if (!(await hasController(this.#parts))) return NO_CONTROLLER
@@ -132,9 +155,10 @@ export class NodeScalingAdmin implements ScalingAdmin {
     let refusal: AdminRefusal | undefined
     for (let at = 0; at < items.length; at += REASSIGNMENTS_PER_BATCH) {
       const batch = items.slice(at, at + REASSIGNMENTS_PER_BATCH)
-      for (const result of await controller.alterReassignments(batch)) {
+      for (const [i, result] of (await controller.alterReassignments(batch)).entries()) {
         if (result.errorCode === ErrorCode.NONE) cancelled++
-        else if (!OVER.includes(result.errorCode)) refusal ??= refusedBy(result)
+        else if (!OVER.includes(result.errorCode))
+          refusal ??= refusedAbout(batch[i]!.topic, result, mayName)
       }
       if (refusal !== undefined && refusal.error.code !== 'INVALID_REPLICA_ASSIGNMENT') break
     }

@@ -11,8 +11,8 @@ import {
   type EvacuationRefusal,
   planEvacuation,
 } from '../../controller/reassignment/evacuation.ts'
-import { ErrorCode } from '../../protocol/error-codes.ts'
-import { refusedBy } from './results.ts'
+import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
+import { type AdminRefusal, isPassing, refused, refusedBy } from './results.ts'
 import type { RemovalReport } from './scaling-admin.ts'
 
 interface Parts {
@@ -28,7 +28,11 @@ export const withoutMoves = (obstacles: readonly string[]): Preview => ({
   obstacles,
 })
 
-export async function previewRemoval(parts: Parts, departure: Departure): Promise<Preview> {
+/** A refusal: the controller could not be asked, which says nothing about the removal. */
+export async function previewRemoval(
+  parts: Parts,
+  departure: Departure,
+): Promise<Preview | AdminRefusal> {
   const { controller, probe } = parts
   const check = await controller.changeMember({
     kind: 'leave',
@@ -39,7 +43,14 @@ export async function previewRemoval(parts: Parts, departure: Departure): Promis
   // The controller checks one node at a time, and names no topics.
   const obstacle = leaveObstacle(image, departure, controller.brokerConfigs())
   if (obstacle !== undefined) return withoutMoves([obstacle])
-  if (check.errorCode !== ErrorCode.NONE) return withoutMoves([refusedBy(check).error.message])
+  if (check.errorCode !== ErrorCode.NONE) {
+    const refusal = refusedBy(check)
+    if (!isPassing(refusal)) return withoutMoves([refusal.error.message])
+    return refused(
+      'NO_LEADER',
+      `the controller could not check the removal: ${errorName(check.errorCode)}`,
+    )
+  }
   const plan = planOf(parts, departure)
   const ids = plan.moves.map(({ topic, partition }) => logIdOf(image.topics.get(topic)!, partition))
   const sizes = await probe.sizesOf(ids)

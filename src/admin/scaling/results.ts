@@ -1,7 +1,7 @@
 // The controller's results as the results of an operator's request.
 
 import type { CommandResult } from '../../controller/commands.ts'
-import { ErrorCode } from '../../protocol/error-codes.ts'
+import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import type { AdminError, AdminErrorCode } from '../cluster-admin.ts'
 
 export interface AdminRefusal {
@@ -26,6 +26,25 @@ const CODES: Readonly<Partial<Record<number, AdminErrorCode>>> = {
   [ErrorCode.UNSUPPORTED_VERSION]: 'UNSUPPORTED_VERSION',
   [ErrorCode.INVALID_REPLICA_ASSIGNMENT]: 'INVALID_REPLICA_ASSIGNMENT',
   [ErrorCode.INVALID_REPLICATION_FACTOR]: 'REMOVAL_BLOCKED',
+}
+
+/** The same request may succeed in a moment. */
+export const isPassing = ({ error }: AdminRefusal): boolean =>
+  error.code === 'NO_LEADER' || error.code === 'TIMED_OUT'
+
+/** For a result about this topic, which the controller's message may name. */
+export function refusedAbout(
+  topic: string,
+  result: CommandResult,
+  mayName: (topic: string) => boolean,
+): AdminRefusal {
+  const { error } = refusedBy(result)
+  if (mayName(topic) || !error.message.includes(topic)) return refused(error.code, error.message)
+  const name = errorName(result.errorCode)
+  return refused(
+    error.code,
+    `A partition of a topic that you may not describe was refused: ${name}.`,
+  )
 }
 
 /** Any other error leaves the outcome unknown. */

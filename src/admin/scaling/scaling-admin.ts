@@ -28,20 +28,28 @@ export interface PartitionFilter {
   readonly partition?: number | undefined
 }
 
-export interface RemovalOptions {
-  /** The node is the first shard of a machine, and the request is about all of its shards. */
-  readonly machine?: boolean
+export interface NamingOptions {
   /** Whether messages may name the topic. Default: all may be named. */
   readonly mayName?: (topic: string) => boolean
+}
+
+export interface RemovalOptions extends NamingOptions {
+  /** The node is the first shard of a machine, and the request is about all of its shards. */
+  readonly machine?: boolean
 }
 
 /** A change resolves once the controller has recorded the intent, and is safe to repeat. */
 export interface ScalingAdmin {
   reassignments(): Promise<Reassignments>
   reassign(request: ReassignRequest): Promise<AdminResult<Answer<'reassign'>>>
-  cancelReassignments(filter: PartitionFilter): Promise<AdminResult<Answer<'cancelReassignments'>>>
+  cancelReassignments(
+    filter: PartitionFilter,
+    options?: NamingOptions,
+  ): Promise<AdminResult<Answer<'cancelReassignments'>>>
   /** Without `execute`, it only plans. */
-  balance(options: { readonly execute: boolean }): Promise<AdminResult<BalanceReport>>
+  balance(
+    options: NamingOptions & { readonly execute: boolean },
+  ): Promise<AdminResult<BalanceReport>>
   /** `waitMs`: while the node is leaving, how long to wait for its removal. */
   removal(
     nodeId: number,

@@ -70,6 +70,11 @@ export function remove(world: () => AdminWorld): Command {
         machine: given.machine?.toString(),
         limit: limitOf(given),
       })
+      if (given.undo === true) {
+        if (found.state === 'removed') throw new Failure(`${subject} has been removed`)
+        const effect = found.state === 'leaving' ? 'would stay in the cluster' : 'is not leaving'
+        return isText ? here.say(`${subject} ${effect}; nothing was changed`) : print(found)
+      }
       if (found.state === 'member' && found.obstacles.length > 0) {
         throw new Failure(found.obstacles.join('\n'))
       }
@@ -127,10 +132,10 @@ async function carryOut(run: Run, found: RemovalReport): Promise<RemovalReport['
   const { here, client, moving, given, status } = run
   const { node, clusterId } = found
   const subject = subjectOf(node, given)
+  client.addFallbacks(status)
   await moving.applyThrottle()
   const { state } = await client.change<RemovalState>('remove', { node, machine: given.machine })
   if (state === 'removed' || given.wait !== true) return state
-  client.addFallbacks(status)
   const undo = suggested(
     here,
     given,
@@ -142,12 +147,16 @@ async function carryOut(run: Run, found: RemovalReport): Promise<RemovalReport['
   )
   let pollsAsMember = 0
   const check = async (): Promise<string | undefined> => {
-    const now = await client.query<RemovalReport>('removal', {
-      node,
-      machine: given.machine?.toString(),
-      waitMs: REQUEST_WAIT_MS,
-      limit: 0,
-    })
+    const now = await client.query<RemovalReport>(
+      'removal',
+      {
+        node,
+        machine: given.machine?.toString(),
+        waitMs: REQUEST_WAIT_MS,
+        limit: 0,
+      },
+      { once: true },
+    )
     if (now.clusterId !== clusterId) {
       throw new Failure(
         `a node of another cluster responded; check ${subject} with another --http address`,

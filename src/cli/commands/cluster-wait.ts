@@ -70,7 +70,7 @@ async function waitUntilWhole(
 /** Why nobody answers, where that is so: the nodes may be starting. */
 async function lookAt(client: AdminClient): Promise<ClusterStatus | string> {
   try {
-    return await client.status()
+    return await client.status({ once: true })
   } catch (error) {
     if (error instanceof NobodyAnswers) return error.message
     throw error

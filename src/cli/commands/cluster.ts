@@ -83,13 +83,11 @@ function transferLeader(world: World): Command {
       const here = world()
       const partition = wholeNumber(partitionText, '<partition>')
       const to = given.to === undefined ? {} : { to: wholeNumber(given.to, '--to') }
-      const done = await (
-        await AdminClient.open(here, given)
-      ).change<TransferDone>('transfer-leader', {
-        topic,
-        partition,
-        ...to,
-      })
+      const client = await AdminClient.open(here, given)
+      // Without --to, a second transfer would move the leadership on.
+      const isRepeatable = given.to !== undefined
+      const request = { topic, partition, ...to }
+      const done = await client.change<TransferDone>('transfer-leader', request, { isRepeatable })
       if (given.json === true) return here.output.write(`${JSON.stringify(done)}\n`)
       here.say(`node ${done.leader} leads ${topic}-${partition} in epoch ${done.leaderEpoch}`)
     })
@@ -125,7 +123,9 @@ function drain(world: World): Command {
       const waitMs = positive(given.waitSeconds ?? `${WAIT_DEFAULT_S}`, '--wait-seconds') * 1000
       const client = await AdminClient.open(here, given)
       const { leaderships } = await client.change<DrainAccepted>('drain', { node, undo })
-      const target = drainTargetOf(await client.status(), node)
+      const whole = await client.status()
+      client.addFallbacks(whole)
+      const target = drainTargetOf(whole, node)
       const drained = {
         target,
         waitMs,

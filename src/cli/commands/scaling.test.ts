@@ -234,6 +234,23 @@ test('a removal waits for the election after the controller has died', async () 
   await cluster.boot(dead)
 })
 
+test('commands outlast a controller that hangs as their request arrives', async () => {
+  const lines = ['remove 4 --dry-run', 'drain 4 --undo', 'balance']
+  for (const line of lines) {
+    const hung = cluster.node(1).admin.view().controller.leader!
+    const asked = cluster.up.find((id) => id !== hung)!
+    cluster.host(hung).pause()
+    cluster.simulation.after(2_500, () => cluster.host(hung).resume())
+    await succeeds(line, `node-${asked}:6092`)
+    await cluster.pass(2_500)
+  }
+})
+
+test('a dry run of --undo judges the undo, not the removal', async () => {
+  await fails('remove 5 --undo --dry-run', /node 5 has been removed/)
+  assert.match(await succeeds('remove 4 --undo --dry-run'), /node 4 is not leaving/)
+})
+
 test('refusals name only the topics that the caller may describe', async (t) => {
   t.after(() => (hiddenTopic = undefined))
   const refuses = async (named: RegExp, unnamed: RegExp): Promise<void> => {

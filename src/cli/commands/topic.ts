@@ -2,9 +2,15 @@
 
 import { Command } from 'commander'
 import { alterConfig } from '../../client/admin-configs.ts'
-import { createTopic, deleteTopic, growTopic, listTopics } from '../../client/admin-topics.ts'
+import {
+  createTopic,
+  deleteTopic,
+  describeTopics,
+  growTopic,
+  listTopics,
+} from '../../client/admin-topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
-import type { TopicInfo } from '../../client/cluster.ts'
+import type { Cluster, TopicInfo } from '../../client/cluster.ts'
 import { wholeNumber } from '../../base/given-values.ts'
 import {
   assignment,
@@ -85,7 +91,7 @@ function create(world: () => DataWorld): Command {
       const here = world()
       await withCluster(here, given, async (cluster) => {
         try {
-          const created = await createTopic(cluster, topic)
+          const created = await createTopic(cluster, topic, { repeat: true })
           const count =
             created.partitions < 0 ? '' : ` with ${plural(created.partitions, 'partition')}`
           here.say(`created ${name}${count}`)
@@ -136,7 +142,7 @@ function remove(world: () => DataWorld): Command {
           const question = `Delete topic ${name} and all its records?`
           await confirm(here, { question, command: self })
         }
-        await withCluster(here, given, (cluster) => deleteTopic(cluster, name))
+        await withCluster(here, given, (cluster) => deleteTopic(cluster, name, { repeat: true }))
         here.say(`deleted ${name}`)
       },
     )
@@ -182,10 +188,16 @@ function alter(world: () => DataWorld): Command {
         if (factor !== undefined) {
           await changeReplicationFactor(here, cluster, { topic: name, factor, wait: given.wait })
         }
-        if (count !== undefined) await growTopic(cluster, name, count)
+        if (count !== undefined) await grow(cluster, name, count)
       })
       here.say(`altered ${name}`)
     })
+}
+
+/** A topic that has the count already is left alone, so that an interrupted command can be repeated. */
+async function grow(cluster: Cluster, name: string, count: number): Promise<void> {
+  const [topic] = await describeTopics(cluster, [name])
+  if (topic!.partitions.length !== count) await growTopic(cluster, name, count, { repeat: true })
 }
 
 function summary(topic: TopicInfo): Record<string, unknown> {

@@ -88,13 +88,15 @@ export class Moving {
   }
 
   /** Until no matching partition is being reassigned. */
-  waitForMoves({ topic, partition }: PartitionFilter = {}): Promise<void> {
-    return this.poll(async () => {
+  async waitForMoves({ topic, partition }: PartitionFilter = {}): Promise<void> {
+    this.#client.addFallbacks(await this.#client.status({ once: false }))
+    await this.poll(async () => {
       const limit = topic === undefined ? 0 : LISTED_MAX
-      const { progress, moves } = await this.#client.query<Reassignments>('reassignments', {
-        topic,
-        limit,
-      })
+      const { progress, moves } = await this.#client.query<Reassignments>(
+        'reassignments',
+        { topic, limit },
+        { once: true },
+      )
       const isMoving =
         topic === undefined
           ? progress.partitions > 0

@@ -13,7 +13,8 @@ import type { Retarget } from './replica-choice.ts'
 import { type ClusterProbe, DISK_HEADROOM, surveyOf } from './survey.ts'
 
 export type Proposal =
-  | { readonly obstacle: string }
+  /** `mayPass`: an election, or a node that is away for a moment, looks the same. */
+  | { readonly obstacle: string; readonly mayPass?: true }
   | { readonly obstacle?: undefined; readonly plan: BalancePlan; readonly notes: readonly string[] }
 
 /** Refuses while the cluster is in flux, since a plan made then would have to be undone afterwards. */
@@ -31,13 +32,17 @@ export async function proposeBalance(
   const { nodes, partitions, silent } = await surveyOf(image, probe, timers)
   const missed = silent.find((id) => partitions.some(({ replicas }) => replicas.includes(id)))
   if (missed !== undefined) {
-    return { obstacle: `Node ${missed} does not respond. Start it or remove it, then balance.` }
+    return {
+      obstacle: `Node ${missed} does not respond. Start it or remove it, then balance.`,
+      mayPass: true,
+    }
   }
   // A moving partition has no leader while it changes its voters, and is pinned anyway.
   if (partitions.some(({ isMeasured, isMoving }) => !isMeasured && !isMoving)) {
     return {
       obstacle:
         'A partition has no leader. Balance when "chronik cluster status" shows none as offline.',
+      mayPass: true,
     }
   }
   const present = nodes.filter(({ nodeId }) => !silent.includes(nodeId))
@@ -61,7 +66,7 @@ export const REASSIGNMENTS_PER_BATCH = 1_000
 export interface Submitted {
   readonly started: number
   /** The first refusal. The batches after it were not submitted. */
-  readonly refusal: CommandResult | undefined
+  readonly refusal: (CommandResult & { readonly topic: string }) | undefined
 }
 
 /** Skips a partition that was deleted or reassigned after the plan was made. */
@@ -77,7 +82,9 @@ export async function submitMoves(
       .map(({ topic, partition, target }) => ({ topic, partition, replicas: target }))
     if (batch.length === 0) continue
     const results = await controller.alterReassignments(batch)
-    const refusals = results.filter(({ errorCode }) => errorCode !== ErrorCode.NONE)
+    const refusals = results
+      .map((result, i) => ({ ...result, topic: batch[i]!.topic }))
+      .filter(({ errorCode }) => errorCode !== ErrorCode.NONE)
     started += results.length - refusals.length
     if (refusals.length > 0) return { started, refusal: refusals[0] }
   }

@@ -1,6 +1,7 @@
 // Reassignments, balancing and node removal. Lists and messages name only the topics that the caller may describe; totals count all.
 
 import { ApiError } from '../../errors.ts'
+import type { NamingOptions } from '../../scaling/scaling-admin.ts'
 import { type Handlers, withScanSlot } from '../here.ts'
 import type { May } from '../operation.ts'
 import type { scalingOperations } from '../operations/scaling.ts'
@@ -16,11 +17,11 @@ export const scalingHandlers: Handlers<typeof scalingOperations> = {
 
   reassign: async ({ body }, { admin: { scaling } }) => valueOf(await scaling.reassign(body)),
 
-  cancelReassignments: async ({ body: { topic, partition } }, { admin: { scaling } }) => {
+  cancelReassignments: async ({ body: { topic, partition } }, { admin: { scaling } }, may) => {
     if (topic === undefined && partition !== undefined) {
       throw new ApiError('BAD_REQUEST', '"partition" needs "topic"')
     }
-    return valueOf(await scaling.cancelReassignments({ topic, partition }))
+    return valueOf(await scaling.cancelReassignments({ topic, partition }, naming(may)))
   },
 
   balancePlan: async ({ query: { limit } }, here, may) => {
@@ -29,22 +30,29 @@ export const scalingHandlers: Handlers<typeof scalingOperations> = {
   },
 
   balance: async ({ body: { limit } }, here, may) => {
-    const plan = await withScanSlot(here, () => here.admin.scaling.balance({ execute: true }))
+    const plan = await withScanSlot(here, () =>
+      here.admin.scaling.balance({ execute: true, ...naming(may) }),
+    )
     return listed(valueOf(plan), may, limit)
   },
 
   removal: async ({ query: { node, machine, waitMs, limit } }, { admin: { scaling } }, may) => {
-    const mayName = (topic: string): boolean => mayDescribeTopic(may, topic)
-    return listed(valueOf(await scaling.removal(node, { machine, mayName, waitMs })), may, limit)
+    return listed(
+      valueOf(await scaling.removal(node, { machine, waitMs, ...naming(may) })),
+      may,
+      limit,
+    )
   },
 
   removeNode: async ({ body: { node, machine, undo } }, { admin: { scaling } }, may) => {
-    const options = { machine, mayName: (topic: string) => mayDescribeTopic(may, topic) }
+    const options = { machine, ...naming(may) }
     return valueOf(
       await (undo ? scaling.keepNode(node, options) : scaling.removeNode(node, options)),
     )
   },
 }
+
+const naming = (may: May): NamingOptions => ({ mayName: (topic) => mayDescribeTopic(may, topic) })
 
 function listed<Answer extends { readonly moves: readonly { readonly topic: string }[] }>(
   answer: Answer,
