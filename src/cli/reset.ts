@@ -2,10 +2,11 @@
 
 import { DiskError, type Disk } from '../env/disk.ts'
 import { Failure } from '../base/failure.ts'
+import { WRONG_CLUSTER_FILE } from '../server/members/wrong-cluster.ts'
 
 /** What the root of a data directory may hold; anything else means that it is not one. */
 const OURS =
-  /^((chronik|members|replaced|suspect)\.json|damaged\.\d+|removed\.\d+\.[\w-]+|wrong-cluster\.txt|checkpoint|journal|logs|lock)([.-](tmp|journal))?$/
+  /^((chronik|members|replaced|suspect)\.json|damaged\.\d+|removed\.\d+\.[\w-]+|checkpoint|journal|logs|lock)([.-](tmp|journal))?$/
 
 /** The data directory of a shard, inside that of shard 0. */
 export const SHARD_DIRECTORY = /^shard-([1-9]\d?)$/
@@ -43,7 +44,7 @@ export interface ResetPart {
 
 /** Whether `name` is of those that a node keeps at the top of its directory. */
 export function isOfNode(name: string): boolean {
-  return OURS.test(name)
+  return OURS.test(name) || name.startsWith(WRONG_CLUSTER_FILE)
 }
 
 export async function resetData(directory: string, disk: Disk, world: ResetWorld): Promise<void> {

@@ -62,13 +62,16 @@ export class CatchUps {
 export interface CopiedBytes {
   readonly baseOffset: Offset
   readonly bytes: number
+  /** The bytes below this offset are an estimate. */
+  readonly countedFrom: Offset
 }
 
 /** Of a learner whose log ends at `end`; exact at the start of a segment. */
 export function estimatedCopy(segments: readonly SegmentInfo[], end: Offset): CopiedBytes {
   const segment = segments.findLast(({ baseOffset }) => baseOffset <= end)
-  if (segment === undefined) return { baseOffset: end, bytes: 0 }
-  return { baseOffset: segment.baseOffset, bytes: segment.bytes - bytesAbove([segment], end) }
+  if (segment === undefined) return { baseOffset: end, bytes: 0, countedFrom: end }
+  const bytes = segment.bytes - bytesAbove([segment], end)
+  return { baseOffset: segment.baseOffset, bytes, countedFrom: end }
 }
 
 /** After the learner has acknowledged further bytes, up to the offset `end`. */
@@ -78,7 +81,11 @@ export function withCopied(
   { end, bytes }: { readonly end: Offset; readonly bytes: number },
 ): CopiedBytes {
   const { baseOffset } = segments.findLast((segment) => segment.baseOffset < end) ?? copied
-  return { baseOffset, bytes: baseOffset === copied.baseOffset ? copied.bytes + bytes : bytes }
+  return {
+    ...copied,
+    baseOffset,
+    bytes: baseOffset === copied.baseOffset ? copied.bytes + bytes : bytes,
+  }
 }
 
 /** Within a segment, records are taken to be of equal size, unless `copied` has counted that segment's bytes. */

@@ -59,7 +59,11 @@ export class GroupCatchUp {
     if (raft.changingVoters || followers.isCaughtUp(to, CAUGHT_UP_MS)) return this.#uncounted(to)
     const sides = node.throttle.config.sidesOf(group, to)
     if (followers.isLearner(to)) {
-      this.#learner(to).copied ??= estimatedCopy(stored.segments(), from)
+      const learner = this.#learner(to)
+      // The first append is a guess, which the learner rejects if it has less.
+      if (learner.copied === undefined || from < learner.copied.countedFrom) {
+        learner.copied = estimatedCopy(stored.segments(), from)
+      }
       return { ...sides, reassignment: true }
     }
     if (!sides.leader && !sides.follower) return undefined

@@ -11,7 +11,7 @@ import { SimCluster } from './testing/sim-cluster.ts'
 
 test('the progress of a move follows the bytes, however much the records differ in size', async () => {
   const config = { 'chronik.reassignment.max.bytes.per.second': '200000' }
-  const sim = SimCluster.off({ nodes: 2, config })
+  const sim = SimCluster.off({ config })
   const moves = new Moves(sim)
   await sim.boot(...sim.ids)
   await sim.create('t', { assignments: [[1]] })
@@ -19,8 +19,19 @@ test('the progress of a move follows the bytes, however much the records differ 
   const send = (bytes: number) =>
     producer.send({ topic: 't', partition: 0, key: null, value: Buffer.alloc(bytes) })
   for (let i = 0; i < 40; i++) await sim.settle(send(100_000))
-  await sim.settle(Promise.all(Array.from({ length: 2_000 }, () => send(1))))
+  await sim.settle(Promise.all(Array.from({ length: 500 }, () => send(1))))
+  // While the learner is slow to respond, the leader tries its newest records on it.
+  sim.host(2).pause()
+  const untilMs = sim.simulation.nowMs + 300
+  const writing = (async () => {
+    while (sim.simulation.nowMs < untilMs) {
+      await send(1)
+      await new Promise<void>((resolve) => void sim.simulation.after(20, resolve))
+    }
+  })()
   await moves.begin('t', [1, 2])
+  await sim.settle(writing)
+  sim.host(2).resume()
   await sim.pass(12_000)
   const [move] = (await sim.settle(sim.node(2).admin.scaling.reassignments())).moves
   const { state, bytes, bytesCopied, secondsRemaining } = move!

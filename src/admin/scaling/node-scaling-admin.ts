@@ -123,7 +123,8 @@ export class NodeScalingAdmin implements ScalingAdmin {
     const undone = await this.#removal.undo(nodeId, options)
     if (!undone.ok) return undone
     const kept = new Set(undone.value)
-    // A move must finish if it also evacuates another leaving node, or if cancelling it would put a replica on a node that is down or can't take one.
+    // A move must finish if it also evacuates another leaving node, or if cancelling it would put a replica on a node that is down or
+    // can't take one.
     const stays = (id: NodeId): boolean => controller.image.members.get(id)?.leaving === false
     const isUndone = ({ reassignment: { original, target } }: MovingPartition): boolean => {
       const removed = nodeIdsOf(without(original, target))

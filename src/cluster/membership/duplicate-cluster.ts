@@ -4,7 +4,7 @@
 import type { NodeId } from '../../base/brand.ts'
 import { isSameAddress, type Member, type MemberList, memberOf } from './member-list.ts'
 
-export interface OwnCluster {
+export interface ThisCluster {
   readonly nodeId: NodeId
   readonly list: MemberList
   readonly founders: readonly NodeId[]
@@ -21,7 +21,7 @@ export interface OtherCluster {
   readonly kafkaPorts: readonly number[] | undefined
 }
 
-export function isDuplicateOf(own: OwnCluster, other: OtherCluster): boolean {
+export function isDuplicateOf(own: ThisCluster, other: OtherCluster): boolean {
   const self = memberOf(own.list, own.nodeId)
   const founders = own.list.members.filter(({ nodeId }) => own.founders.includes(nodeId))
   if (self === undefined || founders.length < own.founders.length) return false

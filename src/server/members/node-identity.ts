@@ -30,7 +30,10 @@ export interface StartIdentity {
   readonly file: MemberFile | undefined
 }
 
-/** Sets the data of a removed node aside if it is to join again. Fails with OptionsError, NodeRemovedError, WrongClusterError, StoreError or DiskError. */
+/**
+ * Sets the data of a removed node aside if it is to join again. Fails with OptionsError, NodeRemovedError, WrongClusterError, StoreError or
+ * DiskError.
+ */
 export async function identify(
   asked: ChronikOptions,
   env: Pick<Env, 'disk' | 'log'>,
