@@ -322,7 +322,7 @@ export class AdminClient {
     const mayPass = [...errors.values()].some((error) =>
       error instanceof NetError
         ? this.#hasAnswered || wasConnected(error)
-        : 'code' in error && error.code !== 'INTERNAL',
+        : 'code' in error && ['NO_LEADER', 'NOT_READY'].includes(error.code),
     )
     const text = nobodyDid(errors)
     throw mayPass ? new PassingFailure(text, false) : new NobodyAnswers(text)

@@ -2,15 +2,9 @@
 
 import { Command } from 'commander'
 import { alterConfig } from '../../client/admin-configs.ts'
-import {
-  createTopic,
-  deleteTopic,
-  describeTopics,
-  growTopic,
-  listTopics,
-} from '../../client/admin-topics.ts'
+import { createTopic, deleteTopic, growTopic, listTopics } from '../../client/admin-topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
-import type { Cluster, TopicInfo } from '../../client/cluster.ts'
+import type { TopicInfo } from '../../client/cluster.ts'
 import { wholeNumber } from '../../base/given-values.ts'
 import {
   assignment,
@@ -188,16 +182,10 @@ function alter(world: () => DataWorld): Command {
         if (factor !== undefined) {
           await changeReplicationFactor(here, cluster, { topic: name, factor, wait: given.wait })
         }
-        if (count !== undefined) await grow(cluster, name, count)
+        if (count !== undefined) await growTopic(cluster, name, count, { repeat: true })
       })
       here.say(`altered ${name}`)
     })
-}
-
-/** A topic that has the count already is left alone, so that an interrupted command can be repeated. */
-async function grow(cluster: Cluster, name: string, count: number): Promise<void> {
-  const [topic] = await describeTopics(cluster, [name])
-  if (topic!.partitions.length !== count) await growTopic(cluster, name, count, { repeat: true })
 }
 
 function summary(topic: TopicInfo): Record<string, unknown> {
