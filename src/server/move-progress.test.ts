@@ -26,7 +26,7 @@ test('the progress of a move follows the bytes, however much the records differ 
   const writing = (async () => {
     while (sim.simulation.nowMs < untilMs) {
       await send(1)
-      await new Promise<void>((resolve) => void sim.simulation.after(20, resolve))
+      await new Promise<void>((resolve) => sim.simulation.after(20, resolve))
     }
   })()
   await moves.begin('t', [1, 2])
