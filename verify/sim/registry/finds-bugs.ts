@@ -9,7 +9,8 @@ import { runRegistrySeed } from './run.ts'
 /** A seed that found each bug, and its finding. Where a change of timing spoils a seed, those after it are tried. */
 const FINDINGS: Readonly<Record<string, readonly [number, ProblemName]>> = {
   'retired-id-forgotten': [1, 'id-reused'],
-  'registration-decided-early': [1, 'id-reused'],
+  // The leader's assertions refuse the batch that would reuse an id, so a client gets an internal error.
+  'registration-decided-early': [1, 'client-failed'],
   'registration-not-durable': [1, 'schema-lost'],
   'registry-read-unconfirmed': [4, 'valid-id-refused'],
   'deleted-config-applies': [1, 'incompatible-accepted'],
