@@ -7,6 +7,7 @@ import {
   fromBinary,
   fromJson,
   type JsonValue,
+  type Message,
   ScalarType,
   toBinary,
   toJsonString,
@@ -37,12 +38,11 @@ export function protobufCodec(source: SchemaSource): RecordCodec {
         if (count < 0 || count > RECORD_DEPTH_MAX)
           throw new InvalidRecordError('invalid message indexes')
         const indexes = count === 0 ? [0] : Array.from({ length: count }, () => reader.sint32())
-        const type = messageAt(schema, indexes)
+        const body = payload.subarray(reader.pos)
+        const type = messageOfRecord(schema, indexes, body)
         if (type === undefined)
           throw new InvalidRecordError(`the schema has no message at index ${indexes.join('.')}`)
-        const message = fromBinary(type, payload.subarray(reader.pos), {
-          recursionLimit: RECORD_DEPTH_MAX,
-        })
+        const message = readMessage(type, body)
         const json = toJsonString(type, message, {
           registry,
           useProtoFieldName: true,
@@ -67,6 +67,31 @@ export function protobufCodec(source: SchemaSource): RecordCodec {
       )
       return field && kindsOf(field)
     },
+  }
+}
+
+const readMessage = (type: DescMessage, body: Uint8Array): Message =>
+  fromBinary(type, body, { recursionLimit: RECORD_DEPTH_MAX })
+
+/** Some producers count as protoc does although the stored text has no placeholders. Their count applies if only it fits the body. */
+function messageOfRecord(
+  schema: ProtoSchema,
+  indexes: readonly number[],
+  body: Uint8Array,
+): DescMessage | undefined {
+  const type = messageAt(schema, indexes)
+  const other = countTo(schema, indexes, (siblings) => siblings)
+  if (type === undefined || other === undefined || other === type) return type
+  return !declaresAllFields(type, body) && declaresAllFields(other, body) ? other : type
+}
+
+function declaresAllFields(type: DescMessage, body: Uint8Array): boolean {
+  try {
+    return readMessage(type, body).$unknown === undefined
+  } catch (error) {
+    // The caller reads the body again, and reports the error if no message fits.
+    if (error instanceof Error) return false
+    throw error
   }
 }
 

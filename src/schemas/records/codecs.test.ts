@@ -205,6 +205,11 @@ describe('Protobuf records', () => {
       assert.equal(await decode(events, Buffer.of(4, 0, 0, 8, 1)), '{"x":1}')
       assert.equal(await decode(events, Buffer.of(4, 0, 2, 8, 1)), '{"y":1}')
     }
+    const distinct = source(
+      'PROTOBUF',
+      `message E { map<bool, bool> m = 1; ${nested.replace('y = 1', 'y = 2')} }`,
+    )
+    assert.equal(await decode(distinct, Buffer.of(4, 0, 2, 8, 1)), '{"x":1}', "protoc's count")
     const grouped = source('PROTOBUF', 'message E { optional group G = 1 {} }')
     await assert.rejects(encode(grouped, '{}', 'E.G'), /is a group/)
   })
