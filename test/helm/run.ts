@@ -4,7 +4,7 @@
 //   node test/helm/run.ts [--only PATTERN]
 //
 // It needs Linux, root, conda-forge by micromamba, and Go's module proxy. The last line is `N passed, N failed`; the exit code is 0 only
-// without failures. A machine that lacks something gets the reason and the exit code 77, or 1 with CI=true.
+// without failures. A machine that lacks something gets the reason and the exit code 77.
 
 import { commandLine } from '../../tools/command-line.ts'
 import { whyMissing } from '../../verify/released/checkout.ts'

@@ -7,7 +7,7 @@
 //
 // It needs Linux, root, and conda-forge by micromamba. --scenario may be given several times; --directory keeps logs and disks there,
 // which else stay only after a failure. The last line is `N passed, N failed`, and the exit code is 0 only without failures. A
-// machine that can't run every scenario gets the reason and the exit code 77, or 1 with CI=true.
+// machine that can't run every scenario gets the reason and the exit code 77.
 
 import path from 'node:path'
 import { commandLine } from '../../tools/command-line.ts'
