@@ -85,6 +85,8 @@ const memberRequests: ByKind<MemberRequest> = {
   },
 }
 
+const listWithPorts: MemberRequest = { kind: 'list', list, kafkaPorts: [9092] }
+
 const memberResponses: ByKind<MemberResponse> = {
   list: { kind: 'list', list: null },
   admitted: { kind: 'admitted', nodeId, list, replaced: ['d2+1.x'] },
@@ -123,5 +125,6 @@ export const handshakeSamples: readonly (readonly [name: string, Sample])[] = [
     .map((message) => handshakeSample(nameOf(message), message)),
   handshakeSample('hello of a joining node', joinHello),
   ...memberSamples('request', memberRequests, decodeMemberRequest),
+  ...memberSamples('request', { 'list with Kafka ports': listWithPorts }, decodeMemberRequest),
   ...memberSamples('response', memberResponses, decodeMemberResponse),
 ]
