@@ -12,6 +12,7 @@ import { type AbortedAtRestore, type FilledTopic, finishTopic } from './finish-t
 import type { GroupPositions } from './group-positions.ts'
 import { PieceReader, type PieceReaderOptions } from './piece-reader.ts'
 import { isOfOneItem, type RestoreFailure, TopicNotRestored } from './restore-failures.ts'
+import { sideBySide } from './side-by-side.ts'
 import { RestoreSender } from './restore-sender.ts'
 import { levelProblems, transactionsIn, wideTimestampsIn } from './required-level.ts'
 
@@ -88,8 +89,13 @@ export class FilledRound {
       await retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
         cluster.refresh(topics.map(({ name }) => name)),
       )
-      const names = new Set([...begun].map(({ name }) => name))
-      await this.#findEnds(all.filter(({ topic }) => names.has(topic)))
+      const resumed = topics.filter((topic) => begun.has(topic))
+      await sideBySide(resumed, ({ name }) =>
+        this.#findEnds(this.#topics.get(name)!.partitions).catch((error: unknown) => {
+          if (!isOfOneItem(error)) throw error
+          this.#fail(name, error)
+        }),
+      )
       this.#reader
         .read(
           all,
@@ -124,7 +130,6 @@ export class FilledRound {
   }
 
   async #findEnds(partitions: readonly FilledPartition[]): Promise<void> {
-    if (partitions.length === 0) return
     const asked = partitions.map(({ topic, partition }) => ({
       topic,
       partition,

@@ -38,6 +38,8 @@ export interface SenderHost<P, Result> {
   settle(partition: P, cut: CutBatches, result: Result | undefined): boolean
   /** A node does not know the partition's topic, perhaps not yet. */
   missing?(partition: P): void
+  /** A node says that the partition has no leader. */
+  leaderless?(partition: P): void
   /** An error that no retry can fix. `partition`: it concerns only this one, which is not sent until it is woken again. */
   failed(error: unknown, partition?: P): void
 }
@@ -208,10 +210,16 @@ export class RecordSender<P extends Sendable, Result> {
 
   /** If no node responds, the next pump tries again. */
   async #refresh(names: readonly string[]): Promise<void> {
+    const { cluster } = this.#host
     try {
-      const { topics } = await this.#host.cluster.refresh(names)
+      const { topics } = await cluster.refresh(names)
       for (const { name, errorCode } of topics) {
         if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) this.#missing(name)
+      }
+      for (const waiting of this.#host.leaderless === undefined ? [] : [...this.#ready]) {
+        const { topic, partition } = waiting
+        const isLed = cluster.leaderOf(topic, partition) !== undefined
+        if (!isLed && cluster.topic(topic) !== undefined) this.#host.leaderless?.(waiting)
       }
     } catch (error) {
       if (!this.#isClosed && !(error instanceof RequestError)) this.#host.failed(error)

@@ -14,6 +14,8 @@ import { RecordSender, type CutWrites } from './record-sender.ts'
 const PARTITION_BYTES = 1024 * 1024
 /** Later versions name topics by id only. */
 const VERSION_MAX = 12
+/** An election or a restart takes less. A partition that waits keeps memory from the others, and later topics from their turn. */
+const LEADERLESS_MS_MAX = 5 * 60_000
 
 interface RestoreHost {
   readonly cluster: Cluster
@@ -34,6 +36,7 @@ export class RestoreSender {
   readonly #sender: RecordSender<FilledPartition, Result>
   /** On the monotonic clock. */
   readonly #failingSinceMs = new Map<FilledPartition, number>()
+  readonly #leaderlessSinceMs = new Map<FilledPartition, number>()
 
   constructor(host: RestoreHost) {
     this.#host = host
@@ -53,6 +56,15 @@ export class RestoreSender {
           ),
           partition,
         )
+      },
+      leaderless: (partition) => {
+        const context = `restore ${partition.topic}-${partition.partition}`
+        const error = new KafkaError(ErrorCode.LEADER_NOT_AVAILABLE, context)
+        const nowMs = host.cluster.env.clock.monotonicMs()
+        const sinceMs = this.#leaderlessSinceMs.get(partition) ?? nowMs
+        this.#leaderlessSinceMs.set(partition, sinceMs)
+        if (nowMs - sinceMs > LEADERLESS_MS_MAX) host.failed(error, partition)
+        else host.delayed(error)
       },
       failed: (error, partition) => host.failed(error, partition),
     })
@@ -97,6 +109,7 @@ export class RestoreSender {
   #settle(partition: FilledPartition, cut: CutBatches, result: Result | undefined): boolean {
     const code = result?.errorCode ?? ErrorCode.REQUEST_TIMED_OUT
     const isAppended = code === ErrorCode.NONE
+    if (result !== undefined) this.#leaderlessSinceMs.delete(partition)
     if (result !== undefined && (isAppended || code === ErrorCode.DUPLICATE_SEQUENCE_NUMBER)) {
       this.#failingSinceMs.delete(partition)
       this.wake(partition, isAppended ? cut.to : Math.max(result.logEnd, partition.next))

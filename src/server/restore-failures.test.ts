@@ -129,3 +129,20 @@ test('the plan foresees missing records, the limits of the cluster and a missing
   await cluster.settle(addAccessRules(cluster.client(), [rule]))
   await assert.rejects(planOfAll(), /needs the Alter ACL on the cluster/)
 })
+
+test('a partition without a leader is named while the restore waits, and then fails only its topic', async () => {
+  const cluster = await SimCluster.start({ nodes: 1, seed: 2 })
+  const client = cluster.client()
+  const leaderOf = client.leaderOf.bind(client)
+  client.leaderOf = (topic, partition) => (topic === 'a' ? undefined : leaderOf(topic, partition))
+  const run = await restoreOf(cluster, await backupOfThree(), { cluster: client, memoryBytes: 1 })
+  const running = run.run(await cluster.settle(run.plan())).catch((error: unknown) => error)
+  await cluster.pass(5_000)
+  assert.match(run.progress.delay ?? '', /restore a-0: LEADER_NOT_AVAILABLE/)
+  const error = await cluster.settle(running, 310_000)
+  assert.ok(error instanceof RestoreIncomplete)
+  assert.deepEqual(
+    [error.failures.map(({ what }) => what), error.restored.topics],
+    [['topic a'], 2],
+  )
+})
