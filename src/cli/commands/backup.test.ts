@@ -6,15 +6,16 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import type { BaseFacts } from '../../backup/bases.ts'
 import { hostPort } from '../../base/hosts.ts'
+import { callHttp } from '../../env/node/http-client.ts'
 import { temporaryDirectory } from '../../env/node/temporary-directory.ts'
 import { Chronik } from '../../server/chronik.ts'
-import { commandsFor, type Run } from '../testing/run-command.ts'
+import { commandsFor, type Run, type Setting } from '../testing/run-command.ts'
 
 const TOKEN = 'the-token-of-the-nodes'
 
 let node: Chronik
 let directory: Awaited<ReturnType<typeof temporaryDirectory>>
-let run: (args: string) => Promise<Run>
+let run: (args: string, setting?: Setting) => Promise<Run>
 
 before(async () => {
   directory = await temporaryDirectory()
@@ -32,10 +33,11 @@ before(async () => {
     CHRONIK_HTTP_TOKEN_FILE: tokenFile,
   }
   const runCommand = commandsFor(node.bootstrap)
-  run = (args) =>
+  run = (args, setting) =>
     runCommand(args.replace('KEY', keyFile).replace('STORE', join(directory.path, 'store')), {
       environment,
       input: ['1\n2\n3\n'],
+      ...setting,
     })
 })
 after(async () => {
@@ -121,4 +123,18 @@ test('what is given wrongly is refused with what to do', async () => {
     const { code, said } = await run(args)
     assert.deepEqual([code, why.test(said)], [2, true], `${args}: ${said}`)
   }
+})
+
+test('a single run waits out an election at its start, and fails when it is stopped early', async () => {
+  let refusals = 0
+  const error = { code: 'NO_LEADER', message: 'no active controller' }
+  const stopped = await run('backup --store STORE --once --name stopped', {
+    stopsAtOnce: true,
+    callHttp: (address, call) =>
+      call.path.includes('/metadata') && refusals++ === 0
+        ? Promise.resolve({ status: 503, body: JSON.stringify({ error }) })
+        : callHttp(address, call),
+  })
+  assert.equal(stopped.code, 1)
+  assert.match(stopped.said, /the backup was interrupted/)
 })

@@ -9,7 +9,8 @@ import type { MetadataSource } from '../../backup/cluster-state.ts'
 import { Failure, usage } from '../../base/failure.ts'
 import { positive, wholeNumber } from '../../base/given-values.ts'
 import { Metrics } from '../../base/metrics/registry.ts'
-import { type AdminAccess, AdminClient, withHttp } from '../admin-client.ts'
+import { sleepBy } from '../../client/client-env.ts'
+import { type AdminAccess, AdminClient, NobodyAnswers, withHttp } from '../admin-client.ts'
 import { secondsText } from '../backup-copy.ts'
 import {
   type BackupNamed,
@@ -35,6 +36,9 @@ interface Given extends BackupNamed, AccessOptions, AdminAccess {
 
 const DAY_MS = 24 * 3_600_000
 const SAY_MS = 60_000
+/** For an election of the controller. */
+const FIRST_READ_MS_MAX = 60_000
+const RETRY_MS = 250
 
 const helpEnd = `
 Runs until it is stopped, a few seconds behind the cluster. It reads records over the Kafka protocol (--bootstrap) and metadata over the
@@ -76,7 +80,7 @@ async function run(world: BackupWorld, given: Given): Promise<void> {
     keep: keep === undefined ? undefined : wholeNumber(keep, '--keep', 1),
   }
   const sealer = await sealerOf(world, given)
-  const metadata = metadataOf(await AdminClient.open(world, given))
+  const metadata = metadataOf(world, await AdminClient.open(world, given))
   const metrics = new Metrics()
   if (sealer === undefined) world.say("without --key-file, users' credentials are not backed up")
   await withOpenStore(
@@ -90,7 +94,12 @@ async function run(world: BackupWorld, given: Given): Promise<void> {
         const options = { env: world.storeEnv, cluster, store, metadata, sealer, metrics, ...plan }
         const backup = new module.BackupRun(options)
         const listener = await serveMetrics(world, given, metrics)
-        const off = world.onStop(() => backup.end())
+        const startedMs = world.storeEnv.clock.nowMs()
+        let isStopped = false
+        const off = world.onStop(() => {
+          isStopped = true
+          backup.end()
+        })
         const quiet = sayNowAndThen(world, backup)
         try {
           await (once ? backup.once() : backup.continuously())
@@ -103,21 +112,44 @@ async function run(world: BackupWorld, given: Given): Promise<void> {
           await listener?.close()
         }
         sayStatus(world, backup)
+        if (once && isStopped && backup.upToMs < startedMs) {
+          throw new Failure('the backup was interrupted: run the same command again to finish it')
+        }
       }),
     probePrefixOf(name),
   )
 }
 
-function metadataOf(client: AdminClient): MetadataSource {
+function metadataOf(world: BackupWorld, client: AdminClient): MetadataSource {
   const bytesOf = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'base64'))
   return {
     read: async (wanted) => {
-      const { clusterId, offset, metadata, secrets, deletedTopics } =
-        await client.metadataCopy(wanted)
+      const { clusterId, offset, metadata, secrets, deletedTopics } = await (wanted.after ===
+      undefined
+        ? whileElecting(world, client, () => client.metadataCopy(wanted))
+        : client.metadataCopy(wanted))
       if (metadata === null) return undefined
       const secret = secrets === undefined ? undefined : bytesOf(secrets)
       return { clusterId, offset, open: bytesOf(metadata), secret, deletedTopics }
     },
+  }
+}
+
+/** Repeats the request while a node responds but can't serve it. A wrong address fails at once. */
+async function whileElecting<T>(
+  { env }: BackupWorld,
+  client: AdminClient,
+  ask: () => Promise<T>,
+): Promise<T> {
+  const untilMs = env.clock.monotonicMs() + FIRST_READ_MS_MAX
+  for (;;) {
+    try {
+      return await ask()
+    } catch (error) {
+      if (!(error instanceof NobodyAnswers) || env.clock.monotonicMs() >= untilMs) throw error
+    }
+    await client.status()
+    await sleepBy(env.timers, RETRY_MS)
   }
 }
 

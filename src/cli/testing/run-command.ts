@@ -49,6 +49,9 @@ export interface Setting {
   readonly stopAfterWrites?: number
   /** Ctrl-C once this holds for something printed. */
   readonly stopWhen?: (text: string) => boolean
+  /** Ctrl-C as soon as the command listens for it. */
+  readonly stopsAtOnce?: boolean
+  readonly callHttp?: typeof callHttp
 }
 
 export type RunCommand = (args: string | readonly string[], setting?: Setting) => Promise<Run>
@@ -82,7 +85,7 @@ async function run(
   const world: BackupWorld = {
     workingDirectory: '/',
     absolute: (path: string) => absolutePath(path, { workingDirectory: process.cwd() }),
-    callHttp,
+    callHttp: setting.callHttp ?? callHttp,
     storeEnv: nodeEnv({ log: { level: 'silent' } }),
     environment: setting.environment ?? { CHRONIK_BOOTSTRAP: bootstrap },
     env: {
@@ -107,6 +110,7 @@ async function run(
     programProblem,
     onStop: (listener) => {
       stop = listener
+      if (setting.stopsAtOnce === true) listener()
       return () => undefined
     },
   }
