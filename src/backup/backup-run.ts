@@ -94,7 +94,9 @@ export class BackupRun {
     const latest = await this.#persisting.persist(() => this.#toContinue(bases.at(-1)))
     const { base } = await this.#open(latest, { fetchTimeoutMs: FETCH_TIMEOUT_MS })
     this.#bases = [base]
-    if (!this.#isEnding) await base.run(startedMs)
+    // Opening it has already started its readers.
+    if (this.#isEnding) return base.end()
+    await base.run(startedMs)
     // Also without a new base: the run that made it may have been interrupted before it had deleted the old ones.
     if (!this.#isEnding) await this.#deleteOld()
   }
