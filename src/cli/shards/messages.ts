@@ -38,6 +38,8 @@ export interface ShardStatus {
   /** Absent until the node has started. */
   readonly serving?: Serving | undefined
   readonly isRemoved?: boolean
+  /** Its directory must not be served (law R6), and so neither must those of the other shards. */
+  readonly isWrongCluster?: boolean
   readonly stopTurn?: number
   readonly stopStage?: StopStage
   readonly stopWaitsFor?: string

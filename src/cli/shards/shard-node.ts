@@ -10,6 +10,7 @@ import type { Env } from '../../env/env.ts'
 import type { ParentLink } from '../../env/node/linked-process.ts'
 import { Chronik } from '../../server/chronik.ts'
 import { NodeRemovedError } from '../../server/members/node-identity.ts'
+import { WrongClusterError } from '../../server/members/wrong-cluster.ts'
 import { type ShardContext, StopStage } from '../../server/shard.ts'
 import { bannerListeners } from '../banner.ts'
 import { chronikOptions } from '../options-start.ts'
@@ -80,7 +81,7 @@ export class ShardNode implements ShardContext {
         container,
       )
       this.#report({ isRemoved: error instanceof NodeRemovedError })
-      this.#fail(failure)
+      this.#fail(failure, { isWrongCluster: error instanceof WrongClusterError })
       return undefined
     }
     this.#readiness = this.#node.readiness
@@ -179,12 +180,12 @@ export class ShardNode implements ShardContext {
     }
   }
 
-  #fail(error: unknown): void {
+  #fail(error: unknown, status: Partial<ShardStatus> = {}): void {
     const { message, exitCode } =
       error instanceof Failure
         ? error
         : new Failure(`unexpected failure, please report it\n${stackOf(error)}`)
-    this.#report({ failure: { message, exitCode } })
+    this.#report({ ...status, failure: { message, exitCode } })
     this.#link.exit(exitCode)
   }
 

@@ -13,7 +13,7 @@ import {
 } from './messages.ts'
 
 export interface SupervisorWorld {
-  readonly env: Pick<Env, 'timers' | 'log'>
+  readonly env: Pick<Env, 'timers' | 'log' | 'host'>
   readonly spawn: (index: number, events: LinkedEvents<FromShard>) => LinkedProcess<ToShard>
 }
 

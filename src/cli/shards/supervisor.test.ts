@@ -113,6 +113,16 @@ test('a refused first start ends all shards', async () => {
   assert.deepEqual(running(), [])
 })
 
+test('a shard whose directory is of the wrong cluster ends the whole machine', async () => {
+  const { simulation, serveAll, report, running, pass } = machine()
+  serveAll()
+  const failure = { message: 'it must not be served', exitCode: 2 } as const
+  report(0, { serving: undefined, failure, isWrongCluster: true })
+  await pass(100)
+  assert.deepEqual(running(), [])
+  assert.deepEqual(simulation.host('supervisor').fatals, [failure.message])
+})
+
 test('no shard joins unless all fit into the cluster; auto takes what fits', async () => {
   const fixed = machine()
   fixed.report(0, {}, { members: 63 })

@@ -115,6 +115,10 @@ export class ShardSupervisor {
     }
     const failure = this.#phase === 'starting' ? this.#failureOf(this.#shards) : undefined
     if (failure !== undefined) return this.#onStartFailure(failure)
+    const wrong = this.#shards.find(({ status }) => status.isWrongCluster)?.status.failure
+    if (wrong !== undefined && this.#phase !== 'starting') {
+      return void this.#endAll().then(() => this.#world.env.host.fatal(wrong.message))
+    }
     const refusal = this.#decideJoins()
     if (refusal !== undefined) return this.#abort(refusal)
     this.#startDue()

@@ -145,3 +145,18 @@ test('a founder with a new address in its own --peers is found', async () => {
   await cluster.boot(3)
   assert.deepEqual(cluster.node(3).readiness(), { ready: true })
 })
+
+test('a node that joined finds founders that have all moved, through --join', async () => {
+  const cluster = await SimCluster.start()
+  await cluster.join(4)
+  await cluster.pass(500)
+  const moved = (host: number) => ({ host: `node-${host}`, port: 7000 })
+  const peers = cluster.ids.map((nodeId) => ({ nodeId, ...moved(nodeId) }))
+  for (const host of cluster.up) {
+    cluster.kill(host)
+    const known = host === 4 ? { join: [moved(1)] } : { peers }
+    cluster.options.set(host, { cluster: { raft: moved(host), ...known, secret: SIM_SECRET } })
+  }
+  await cluster.boot(1, 2, 3, 4)
+  assert.deepEqual(cluster.node(4).readiness(), { ready: true })
+})

@@ -278,7 +278,7 @@ const OF_NODES: readonly MembershipBug[] = [
   {
     name: 'founds-without-listening',
     what: 'an empty sole founder founds a cluster before the members of its old one can call',
-    foundAs: 'node-with-amnesia',
+    foundAs: 'vote-forgotten',
     scenario: 'grow',
     plant: () => replaceGetter(FoundingDelay.prototype, 'isOver', () => true),
   },
