@@ -4,6 +4,7 @@
 import type { Command } from 'commander'
 import { positive, type Address, parseAddresses } from '../base/given-values.ts'
 import { hostPort } from '../base/hosts.ts'
+import { RequestError } from '../client/client-error.ts'
 import { Cluster } from '../client/cluster.ts'
 import { parsePointInTime } from '../base/point-in-time.ts'
 import { localOffsetMs } from '../env/node/dates.ts'
@@ -61,7 +62,11 @@ export async function withCluster<T>(
   let isConnected = false
   try {
     // Fails at once where nothing answers; from here on, a node that is away for a moment is waited for.
-    await cluster.refresh([])
+    await cluster.refresh([]).catch((error: unknown) => {
+      // The node may have died with this request, and another bootstrap address may respond.
+      if (error instanceof RequestError && error.fault === 'lost') return cluster.refresh([])
+      throw error
+    })
     isConnected = true
     return await action(cluster)
   } catch (error) {

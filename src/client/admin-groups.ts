@@ -4,11 +4,13 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { deleteGroups } from '../protocol/messages/delete-groups.ts'
 import { KafkaError, throwIfError } from './client-error.ts'
 import type { Cluster } from './cluster.ts'
+import type { BrokerConnection } from './connection.ts'
 import { Coordinator } from './coordinator.ts'
 import { type DescribedGroup, describeGroupsAt } from './group-descriptions.ts'
 import { groupsOfNode, isComplete, type ListedGroup } from './group-list.ts'
 import { fetchCommitted } from './group-offsets.ts'
 import { findOffsets, keyOf, lagBehind, type TopicPartition } from './partition-offsets.ts'
+import { repeatedChange } from './repeated-change.ts'
 import { retrying } from './retrying.ts'
 import type { QueueProgress } from './share/admin-share-offsets.ts'
 
@@ -114,7 +116,7 @@ export async function uncommittedPartitions(
   assigned: readonly TopicPartition[],
 ): Promise<UncommittedPartition[]> {
   const topics = [...new Set([...committed, ...assigned].map(({ topic }) => topic))]
-  await cluster.refresh(topics)
+  await retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, () => cluster.refresh(topics))
   const partitions = partitionsWithoutCommit(
     committed,
     assigned,
@@ -174,7 +176,9 @@ export async function existingOf<T extends TopicPartition>(
   cluster: Cluster,
   partitions: readonly T[],
 ): Promise<T[]> {
-  await cluster.refresh([...new Set(partitions.map(({ topic }) => topic))])
+  await retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
+    cluster.refresh([...new Set(partitions.map(({ topic }) => topic))]),
+  )
   return partitions.filter(
     ({ topic, partition }) => partition < (cluster.topic(topic)?.partitions.length ?? 0),
   )
@@ -188,9 +192,10 @@ export function byPlace(a: TopicPartition, b: TopicPartition): number {
 /** The group must have no members. */
 export async function deleteGroup(cluster: Cluster, groupId: string): Promise<void> {
   const coordinator = new Coordinator(cluster, groupId)
-  const limits = { timeoutMs: cluster.requestTimeoutMs, repeatable: false }
-  await coordinator.call(limits, async (connection) => {
+  const remove = async (connection: BrokerConnection): Promise<void> => {
     const answer = await connection.request(deleteGroups, () => ({ groupsNames: [groupId] }))
     for (const { errorCode } of answer.results) throwIfError(errorCode, `delete group ${groupId}`)
-  })
+  }
+  const timeoutMs = cluster.requestTimeoutMs
+  await coordinator.call({ timeoutMs }, repeatedChange('GROUP_ID_NOT_FOUND', remove))
 }

@@ -3,6 +3,9 @@
 import assert from 'node:assert/strict'
 import { before, test, type TestContext } from 'node:test'
 import { SimCluster } from './testing/sim-cluster.ts'
+import { deleteGroup, findGroup } from '../client/admin-groups.ts'
+import { Coordinator } from '../client/coordinator.ts'
+import { commitOffsets, NO_MEMBER } from '../client/group-offsets.ts'
 import { createTopic, deleteTopic, growTopic, listTopics } from '../client/admin-topics.ts'
 import { listUsers, removeUser, setPassword } from '../client/admin-users.ts'
 import { RequestError } from '../client/client-error.ts'
@@ -66,4 +69,13 @@ test('a user is removed', async (t) => {
   loseResponse(t, 'AlterUserScramCredentials')
   await nodes.settle(removeUser(client, 'alice'))
   assert.deepEqual(await nodes.settle(listUsers(client)), [])
+})
+
+test('a group is deleted', async (t) => {
+  await nodes.settle(createTopic(client, { name: 'read', partitions: 1 }))
+  const offsets = [{ topic: 'read', partition: 0, offset: 0 }]
+  await nodes.settle(commitOffsets(new Coordinator(client, 'g'), 'g', offsets, NO_MEMBER, 9_000))
+  loseResponse(t, 'DeleteGroups')
+  await nodes.settle(deleteGroup(client, 'g'))
+  assert.equal(await nodes.settle(findGroup(client, 'g')), undefined)
 })
