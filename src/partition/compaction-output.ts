@@ -83,7 +83,10 @@ export class CompactionOutput {
     if (this.#run === undefined) return
     const { from, to, epoch } = this.#run
     this.#run = undefined
-    this.#push(fillerBatch(from, to, epoch))
+    // A linked or restored segment may begin further below the log start than one filler can span.
+    for (let base = from; base <= to; base = asOffset(base + FILLER_OFFSETS_MAX)) {
+      this.#push(fillerBatch(base, asOffset(Math.min(to, base + FILLER_OFFSETS_MAX - 1)), epoch))
+    }
   }
 
   #push(bytes: Uint8Array): void {

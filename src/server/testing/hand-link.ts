@@ -1,0 +1,77 @@
+// Test support: a link without a source, which appends the given batches to a linked topic of one partition.
+
+import assert from 'node:assert/strict'
+import { throwIfError } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { byLeader } from '../../client/partition-offsets.ts'
+import { retrying } from '../../client/retrying.ts'
+import { alterLinks, describeLinks } from '../../link/link-state.ts'
+import type { LinkedTopic } from '../../link/link-types.ts'
+import { releaseTopics } from '../../link/switchover/release.ts'
+import { LinkAction, writeLinked } from '../../protocol/messages/link.ts'
+import { batchesIn, nextOffsetAt } from '../../records/batch-header.ts'
+import { BatchCut } from '../../restore/batch-cut.ts'
+
+export class HandLink {
+  readonly #client: Cluster
+  readonly #topic: LinkedTopic
+  #end = 0
+
+  private constructor(client: Cluster, topic: LinkedTopic) {
+    this.#client = client
+    this.#topic = topic
+  }
+
+  /** The cluster must have no other linked topic. */
+  static async create(
+    client: Cluster,
+    name: string,
+    replicationFactor: number,
+    configs: Readonly<Record<string, string>> = {},
+  ): Promise<HandLink> {
+    const created = await alterLinks(client, [
+      {
+        action: LinkAction.create,
+        name,
+        sourceClusterId: 'source',
+        partitionCount: 1,
+        replicationFactor,
+        configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
+      },
+    ])
+    assert.deepEqual([...created.values()], [])
+    const { topicId, generation } = (await describeLinks(client))[0]!
+    const claim = { action: LinkAction.claim, name, topicId, generation, leaseMs: 1_000 }
+    assert.deepEqual([...(await alterLinks(client, [claim])).values()], [])
+    return new HandLink(client, (await describeLinks(client))[0]!)
+  }
+
+  get end(): number {
+    return this.#end
+  }
+
+  /** In one write, with fillers for the gaps before the batches. Throws KafkaError. */
+  async append(batches: readonly Uint8Array[], logStart = 0): Promise<void> {
+    const client = this.#client
+    const { name, topicId, generation } = this.#topic
+    const bytes = Buffer.concat(batches)
+    const to = nextOffsetAt(bytes, [...batchesIn(bytes)].at(-1)!)
+    const cut = new BatchCut(this.#end, Infinity)
+    assert.ok(cut.add({ piece: { to, object: name }, bytes, at: 0 }))
+    const records = Buffer.concat(cut.parts)
+    const writes = [{ topicId, partition: 0, generation, at: cut.from, logStart, records }]
+    this.#end = await retrying(client, { timeoutMs: 10_000 }, async () => {
+      await client.refresh([name])
+      const [node] = (await byLeader(client, [{ topic: name, partition: 0 }])).keys()
+      const leader = await client.connectionTo(node!)
+      const { results } = await leader.request(writeLinked, () => ({ writes }))
+      const { errorCode, errorMessage, end } = results[0]!
+      throwIfError(errorCode, `topic ${name}`, errorMessage)
+      return end
+    })
+  }
+
+  async promote(): Promise<void> {
+    await releaseTopics(this.#client, await describeLinks(this.#client))
+  }
+}
