@@ -1,0 +1,70 @@
+// The data directory of a node at feature level 15 opens for ever: with linked batches whose headers have timestamps outside the safe
+// integers. The node was stopped once, so that some are in segments, and then killed, so that the others are in the journal.
+// `CHRONIK_WRITE_FIXTURE=1` writes the fixture if it is missing.
+
+import assert from 'node:assert/strict'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import path from 'node:path'
+import { test } from 'node:test'
+import { Level } from '../../src/base/format-level.ts'
+import { findOffsets } from '../../src/client/partition-offsets.ts'
+import { MAX_TIMESTAMP } from '../../src/partition/list-offsets.ts'
+import { crcAt, TIMESTAMP_TYPE_BIT } from '../../src/records/batch-header.ts'
+import { foreignBatch, NANOSECONDS } from '../../src/records/testing/boundary-values.ts'
+import { HandLink } from '../../src/server/testing/hand-link.ts'
+import { dumpLog } from '../../src/server/testing/linked.ts'
+import { SimCluster } from '../../src/server/testing/sim-cluster.ts'
+import { packHost, unpackOnHost } from './host-files.ts'
+
+const FIXTURE = path.join(import.meta.dirname, 'level-fixtures', 'level-15-wide-headers')
+const NODE = { nodes: 1, bounds: { storage: { journalFileBytes: 1 << 20 } } }
+const PLACE = { topic: 't', partition: 0 }
+/** Longer than `write` takes, in simulated time. */
+const WRITING_MS = 60_000
+
+const TIMESTAMPS = [-(2n ** 63n), -5n, NANOSECONDS, 2n ** 63n - 1n]
+const BATCHES = [...TIMESTAMPS, ...TIMESTAMPS].map((timestamp, offset) =>
+  foreignBatch({
+    baseOffset: BigInt(offset),
+    records: [{ timestamp, key: offset, valueBytes: 10 }],
+    attributes: offset % 2 === 0 ? 0 : TIMESTAMP_TYPE_BIT,
+    producerId: offset < 2 ? 2n ** 63n - 1n : 7n,
+    producerEpoch: 0,
+    baseSequence: offset,
+  }),
+)
+
+async function write(): Promise<void> {
+  const cluster = SimCluster.off(NODE)
+  cluster.levels.set(1, { min: Level.FIRST, max: Level.WIDE_BATCH_HEADERS })
+  await cluster.boot(1)
+  const configs = { 'retention.ms': '-1' }
+  const link = await cluster.settle(HandLink.create(cluster.client(), PLACE.topic, 1, configs))
+  await cluster.settle(link.append(BATCHES.slice(0, TIMESTAMPS.length)))
+  await cluster.stop(1)
+  await cluster.boot(1)
+  for (const batch of BATCHES.slice(TIMESTAMPS.length)) await cluster.settle(link.append([batch]))
+  cluster.kill(1)
+  writeFileSync(FIXTURE, packHost(cluster.host(1)))
+}
+
+test('batches with wide header timestamps are served unchanged from a directory of level 15', async () => {
+  if (!existsSync(FIXTURE) && process.env['CHRONIK_WRITE_FIXTURE'] !== undefined) await write()
+  const cluster = SimCluster.off({ ...NODE, seed: 2 })
+  await cluster.pass(WRITING_MS)
+  unpackOnHost(cluster.host(1), readFileSync(FIXTURE))
+  const client = cluster.client()
+  for (const round of ['as it is', 'after a clean stop']) {
+    await cluster.boot(1)
+    const { records } = await cluster.settle(dumpLog(client, PLACE))
+    assert.deepEqual(
+      records.map(({ offset, crc }) => [offset, crc]),
+      BATCHES.map((batch, offset) => [offset, crcAt(batch, 0)]),
+      round,
+    )
+    const at = { timestampMs: MAX_TIMESTAMP }
+    const [largest] = await cluster.settle(findOffsets(client, [{ ...PLACE, at }]))
+    assert.deepEqual([largest!.offset, largest!.timestampMs], [2, Number.MAX_SAFE_INTEGER], round)
+    await cluster.stop(1)
+  }
+})
