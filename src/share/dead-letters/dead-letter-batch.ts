@@ -49,15 +49,12 @@ export async function buildDeadLetters(
   }
   try {
     return build(request, contentsOf(records, ranges), records.next)
-  } catch (error) {
-    if (!(error instanceof BadBatchError)) throw error
-    return `The record at offset ${from} could not be read: ${error.message}`
   } finally {
     records.release?.()
   }
 }
 
-/** By offset. A record that compaction has removed is missing. */
+/** By offset. A record that compaction has removed, or that can't be decoded, is missing. */
 function contentsOf(
   { chunks }: StoredBytes,
   ranges: readonly DeliveryRange[],
@@ -72,8 +69,13 @@ function contentsOf(
   for (const chunk of chunks) {
     for (const at of header.batchesIn(chunk)) {
       if (!isWanted(header.baseOffsetAt(chunk, at), header.lastOffsetAt(chunk, at))) continue
-      for (const record of recordsWithoutHeaders(chunk, at)) {
-        if (isWanted(record.offset, record.offset)) contents.set(record.offset, record)
+      try {
+        for (const record of recordsWithoutHeaders(chunk, at)) {
+          if (isWanted(record.offset, record.offset)) contents.set(record.offset, record)
+        }
+      } catch (error) {
+        // The read has checked the CRC, so this is a copied batch that no later attempt could decode.
+        if (!(error instanceof BadBatchError)) throw error
       }
     }
   }

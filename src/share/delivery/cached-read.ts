@@ -3,7 +3,7 @@
 
 import { assert } from '../../base/assert.ts'
 import * as header from '../../records/batch-header.ts'
-import { recordsWithoutHeaders } from '../../records/read.ts'
+import { BadBatchError, recordsWithoutHeaders } from '../../records/read.ts'
 import type { StoredBytes } from '../../storage/store.ts'
 import type { SourceRead } from '../ports.ts'
 import type { OffsetSpan } from '../state/share-state.ts'
@@ -29,7 +29,7 @@ export class CachedRead {
   readonly #release: (() => void) | undefined
   #holders = 1
 
-  /** `records` must end above `from`. Throws BadBatchError. */
+  /** `records` must end above `from`. */
   constructor(from: number, records: StoredBytes, aborted: SourceRead['aborted']) {
     this.bytes = records.bytes
     this.#release = records.release
@@ -95,12 +95,18 @@ function recordSpans(chunk: Uint8Array, at: number): OffsetSpan[] {
   if (count === 0) return []
   if (count === lastOffset - firstOffset + 1) return [{ firstOffset, lastOffset }]
   const spans: { firstOffset: number; lastOffset: number }[] = []
-  for (const { offset } of recordsWithoutHeaders(chunk, at)) {
-    const last = spans.at(-1)
-    if (last?.lastOffset === offset - 1) last.lastOffset = offset
-    else spans.push({ firstOffset: offset, lastOffset: offset })
+  try {
+    for (const { offset } of recordsWithoutHeaders(chunk, at)) {
+      const last = spans.at(-1)
+      if (last?.lastOffset === offset - 1) last.lastOffset = offset
+      else spans.push({ firstOffset: offset, lastOffset: offset })
+    }
+    return spans
+  } catch (error) {
+    if (!(error instanceof BadBatchError)) throw error
+    // A copied batch that can't be decoded is delivered as it is, until it runs out of attempts.
+    return [{ firstOffset, lastOffset }]
   }
-  return spans
 }
 
 /** As a `read_committed` consumer filters them. The result must be called with each batch, in order. */

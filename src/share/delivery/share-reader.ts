@@ -3,7 +3,6 @@
 
 import type { Timer, Timers } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { BadBatchError } from '../../records/read.ts'
 import type { ShareSource, SourceRead } from '../ports.ts'
 import { CachedRead, type OfferedBatch } from './cached-read.ts'
 import type { ShareReadCache } from './read-cache.ts'
@@ -107,14 +106,7 @@ export class ShareReader {
   ): CachedRead | undefined {
     this.#errorCode = fetchErrorOf(errorCode)
     if (records === undefined || records.next <= offset) return this.#retryAfter(RETRY_MS)
-    let read: CachedRead
-    try {
-      read = new CachedRead(offset, records, aborted)
-    } catch (error) {
-      if (!(error instanceof BadBatchError)) throw error
-      this.#errorCode = ErrorCode.CORRUPT_MESSAGE
-      return this.#retryAfter(RETRY_MS)
-    }
+    const read = new CachedRead(offset, records, aborted)
     const { cache } = this.#options
     // The read that reaches further stays.
     const [, spare] = this.#reads.toSorted((a, b) => b.nextOffset - a.nextOffset)
