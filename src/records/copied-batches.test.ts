@@ -72,6 +72,7 @@ test('what no log can hold is refused with its exact values', () => {
     [{ baseOffset: -1n }, /lies outside/],
     [{ lastOffsetDelta: -1 }, /negative last offset delta/],
     [{ recordCount: -1 }, /negative record count/],
+    [{ records: [RECORD, RECORD], lastOffsetDelta: 0 }, /more records \(2\) than offsets \(1\)/],
     [{ attributes: transactional, producerId: 2n ** 53n + 1n }, /producer id 9007199254740993/],
     [{ attributes: transactional }, /producer id -1/],
     [{ attributes: header.CONTROL_BIT, producerId: 1n }, /nor its marker/],
@@ -96,4 +97,29 @@ test('a wide timestamp is found in any record of a compressed batch', () => {
     hasWideTimestamps(Buffer.concat([ordinary, foreignBatch({ records, codec: 'lz4' })])),
     true,
   )
+})
+
+test('the records of a batch with gaps get ascending offsets whatever their deltas, and keep them through compaction', () => {
+  const deltas = fc.array(fc.integer({ min: -2, max: 9 }), { minLength: 1, maxLength: 5 })
+  const property = fc.property(
+    deltas,
+    fc.integer({ min: 4, max: 7 }),
+    fc.nat(7),
+    (given, lastOffsetDelta, removed) => {
+      const records = given.map((offsetDelta) => ({ ...RECORD, offsetDelta }))
+      const batch = foreignBatch({ records, lastOffsetDelta })
+      const offsetsOf = (bytes: Uint8Array): number[] => readBack(bytes).map(({ offset }) => offset)
+      const isAscending = (offsets: readonly number[]): boolean =>
+        offsets.every((offset, i) => offset > (offsets[i - 1] ?? -1) && offset <= lastOffsetDelta)
+      const offsets = offsetsOf(batch)
+      assert.ok(isAscending(offsets), offsets.join())
+      if (isAscending(given)) assert.deepEqual(offsets, given)
+      const left = filterBatch(batch, 0, ({ offset }) => offset !== removed).batch
+      assert.deepEqual(
+        left === undefined ? [] : offsetsOf(left),
+        offsets.filter((offset) => offset !== removed),
+      )
+    },
+  )
+  fc.assert(property, SEEDED)
 })

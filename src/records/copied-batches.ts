@@ -49,6 +49,7 @@ function headerFault(bytes: Uint8Array, at: number): string | undefined {
   }
   const count = header.recordCountAt(bytes, at)
   if (count < 0) return `has a negative record count (${count})`
+  if (count > delta + 1) return `has more records (${count}) than offsets (${delta + 1})`
   const length = header.batchBytesAt(bytes, at)
   if (length <= header.BATCH_BYTES_MAX) return undefined
   return `has ${length} bytes, and the limit is ${header.BATCH_BYTES_MAX}`

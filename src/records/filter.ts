@@ -55,18 +55,18 @@ export function filterBatch(
   let records = 0
   let tombstones = 0
   let maxTimestampMs: number = header.NO_TIMESTAMP
-  for (let from = cursor.at; cursor.next(); from = cursor.at, records++) {
+  for (let from = cursor.at, delta = -1; cursor.next(); from = cursor.at, records++) {
     const timestampMs = appendTimeMs ?? recordTimestamp(cursor, baseTimestampMs, bytes, at)
     const key =
       cursor.keyBytes < 0
         ? null
         : cursor.bytes.subarray(cursor.keyAt, cursor.keyAt + cursor.keyBytes)
-    const offset = asOffset(baseOffset + offsetDeltaOf(cursor, records, bytes, at))
+    delta = offsetDeltaOf(cursor, records, delta, bytes, at)
+    const offset = asOffset(baseOffset + delta)
     const hasValue = cursor.valueBytes >= 0
     if (!keep({ offset, timestampMs, key, hasValue })) continue
     const record = cursor.bytes.subarray(from, cursor.at)
     // Once the batch has lost records, only its deltas tell their offsets.
-    const delta = offset - baseOffset
     kept.push(delta === cursor.offsetDelta ? record : withOffsetDelta(record, delta))
     if (!hasValue) tombstones += 1
     maxTimestampMs = Math.max(maxTimestampMs, timestampMs)

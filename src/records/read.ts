@@ -80,15 +80,16 @@ function* readRecords(
     )
   }
   let count = 0
-  for (let parts = 0; cursor.next(); count++) {
+  for (let parts = 0, delta = -1; cursor.next(); count++) {
     parts += 1 + cursor.headerCount
     if (parts > partsMax) {
       throw new TooManyPartsError(
         `the batch at offset ${baseOffset} has more than ${partsMax} records and headers`,
       )
     }
+    delta = offsetDeltaOf(cursor, count, delta, bytes, at)
     const record = {
-      offset: asOffset(baseOffset + offsetDeltaOf(cursor, count, bytes, at)),
+      offset: asOffset(baseOffset + delta),
       timestampMs: appendTimeMs ?? recordTimestamp(cursor, baseTimestampMs, bytes, at),
       key: part(cursor.bytes, cursor.keyAt, cursor.keyBytes),
       value: part(cursor.bytes, cursor.valueAt, cursor.valueBytes),
@@ -109,18 +110,20 @@ function* readRecords(
 }
 
 /**
- * Of the cursor's record, the `index`th of the batch at `at`. Kafka stores an uncompressed batch without checking its offset deltas. The
- * result always lies within the batch, or compaction would take a record for newer than those of later batches.
+ * Of the cursor's record, the `index`th of the batch at `at`; `previous` is the result for the record before it, or -1. Kafka stores an
+ * uncompressed batch without checking its offset deltas. The results ascend within the batch, or compaction could take an older record for
+ * the newest of its key, and consumers would skip records.
  */
 export function offsetDeltaOf(
   cursor: RecordCursor,
   index: number,
+  previous: number,
   bytes: Uint8Array,
   at: number,
 ): number {
-  const last = header.lastOffsetDeltaAt(bytes, at)
-  const isDense = header.recordCountAt(bytes, at) === last + 1
-  return Math.min(Math.max(isDense ? index : cursor.offsetDelta, index), last)
+  const following = Math.max(0, header.recordCountAt(bytes, at) - 1 - index)
+  const highest = Math.max(0, header.lastOffsetDeltaAt(bytes, at) - following)
+  return Math.min(Math.max(cursor.offsetDelta, previous + 1), highest)
 }
 
 function withExactTimestamp(
