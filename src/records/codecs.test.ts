@@ -3,10 +3,11 @@
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import { test } from 'node:test'
-import { gzipSync, zstdCompressSync } from 'node:zlib'
+import { createZstdDecompress, gzipSync, zstdCompressSync } from 'node:zlib'
 import fc from 'fast-check'
 import { compressFrameSync, decompressFrameSync } from 'lz4-napi'
 import { CODECS, codecId, codecOf, compress, decompress, type Codec } from './codecs.ts'
+import { StreamDecoder, type StreamFormat } from './stream-decoder.ts'
 import { xxhash32 } from './xxhash32.ts'
 
 const snappyjs: {
@@ -298,3 +299,42 @@ test('a later gzip member or zstd frame may end exactly where the output buffer 
     }
   }
 })
+
+test('on an unknown version of Node, concatenated streams give the same results without its zlib handle', (t) => {
+  const parts = ['first', '', 'x'.repeat(9_000), 'last'].map((text) => Buffer.from(text))
+  const whole = Buffer.concat(parts)
+  const outcomes = () =>
+    (['gzip', 'zstd'] as const).map((codec) => {
+      const bytes = Buffer.concat(parts.map((part) => compress(codec, part)))
+      const damaged = Array.from(bytes, (byte, at) => [
+        bytes.subarray(0, at),
+        bytes.with(at, byte ^ 0x10),
+      ])
+      const results = [
+        ...damaged.flat().map((input) => decompress(codec, input, MAX, 'lenient')),
+        ...[0, 5, 9_005, whole.length - 1].map((max) => decompress(codec, bytes, max, 'lenient')),
+      ]
+      // Nothing of those failures is left behind.
+      const last = decompress(codec, bytes, whole.length, 'lenient')
+      assert.deepEqual(last, { kind: 'ok', bytes: whole })
+      return results.map((result) => (result.kind === 'ok' ? result.bytes : result.kind))
+    })
+  const expected = outcomes()
+  const original = Object.getOwnPropertyDescriptor(process.versions, 'node')!
+  t.after(() => Object.defineProperty(process.versions, 'node', original))
+  Object.defineProperty(process.versions, 'node', { ...original, value: '99.0.0' })
+  assertHandleIsUnused(createZstdDecompress)
+  assert.deepEqual(outcomes(), expected)
+})
+
+test('a zlib handle of another shape is left alone', () => {
+  assertHandleIsUnused(() => Object.assign(createZstdDecompress(), { _writeState: undefined }))
+})
+
+function assertHandleIsUnused(create: StreamFormat['create']): void {
+  const decodeFirst = () => ({ buffer: Buffer.from('public'), consumed: 3 })
+  const decoder = new StreamDecoder({ create, finish: 0, decodeFirst }, MAX)
+  assert.equal(decoder.decode(new Uint8Array(5), 2), 5)
+  assert.deepEqual(decoder.output(), Buffer.from('public'))
+  decoder.close()
+}

@@ -9,6 +9,7 @@ import {
   createZstdDecompress,
   gunzipSync,
   gzipSync,
+  inflateRawSync,
   zstdCompressSync,
   zstdDecompressSync,
 } from 'node:zlib'
@@ -16,7 +17,7 @@ import { assert, unreachable } from '../base/assert.ts'
 import { CodecFault, corrupt, type Strictness, tooLarge } from './codec-fault.ts'
 import { lz4Compress, lz4Decompress } from './lz4.ts'
 import { snappyCompress, snappyDecompress } from './snappy.ts'
-import { StreamDecoder } from './stream-decoder.ts'
+import { type DecodedStream, StreamDecoder, type StreamFormat } from './stream-decoder.ts'
 
 export type Codec = 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
 
@@ -40,6 +41,24 @@ export const TAKEN_UNCOMPRESSED_BYTES_MAX = 0x7fff_ffff
 const GZIP_TRAILER_BYTES = 8
 const OUTPUT_CHUNK_BYTES_MIN = 16 * 1024
 const OUTPUT_CHUNK_BYTES_MAX = 1024 * 1024
+
+/** The smallest output chunk, because there may be thousands of tiny streams. */
+const oneOfMany = (input: Uint8Array, maxBytes: number) => ({
+  ...zlibOptions(input, maxBytes),
+  chunkSize: OUTPUT_CHUNK_BYTES_MIN,
+})
+
+const DEFLATE_STREAMS: StreamFormat = {
+  create: createInflateRaw,
+  finish: constants.Z_FINISH,
+  decodeFirst: (input, maxBytes) => inflated(inflateRawSync(input, oneOfMany(input, maxBytes))),
+}
+
+const ZSTD_FRAMES: StreamFormat = {
+  create: createZstdDecompress,
+  finish: constants.ZSTD_e_end,
+  decodeFirst: (input, maxBytes) => inflated(zstdDecompressSync(input, oneOfMany(input, maxBytes))),
+}
 
 export type Decompressed =
   | { readonly kind: 'ok'; readonly bytes: Uint8Array }
@@ -122,8 +141,7 @@ function wholeGzip(bytes: Uint8Array, maxBytes: number): Uint8Array {
 /** As Java reads it: bytes after the last member are ignored. Node does that by itself only where they begin with a zero. */
 function leadingGzip(bytes: Uint8Array, maxBytes: number): Uint8Array {
   if (!isGzipMemberAt(bytes, 0)) throw corrupt('gzip: the data contains no gzip stream')
-  const stream = createInflateRaw()
-  const decoder = new StreamDecoder(stream, { finish: constants.Z_FINISH, bytesMax: maxBytes })
+  const decoder = new StreamDecoder(DEFLATE_STREAMS, maxBytes)
   try {
     for (let at = 0; isGzipMemberAt(bytes, at); at += GZIP_TRAILER_BYTES) {
       const from = decoder.length
@@ -132,7 +150,7 @@ function leadingGzip(bytes: Uint8Array, maxBytes: number): Uint8Array {
       const crc =
         bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)
       if (crc >>> 0 !== crc32(decoder.output(from))) throw corrupt('gzip: the checksum is wrong')
-      stream.reset()
+      decoder.reset()
     }
     return decoder.output()
   } finally {
@@ -160,8 +178,7 @@ function wholeZstd(bytes: Uint8Array, maxBytes: number): Uint8Array {
   if (consumed === 0) throw corrupt('zstd: the data contains no frame')
   if (buffer.length > maxBytes) throw tooLarge(maxBytes)
   if (consumed === bytes.length) return buffer
-  const options = { finish: constants.ZSTD_e_end, bytesMax: maxBytes - buffer.length }
-  const decoder = new StreamDecoder(createZstdDecompress(), options)
+  const decoder = new StreamDecoder(ZSTD_FRAMES, maxBytes - buffer.length)
   try {
     for (let at = consumed; at < bytes.length;) {
       const end = decoder.decode(bytes, at)
@@ -175,7 +192,7 @@ function wholeZstd(bytes: Uint8Array, maxBytes: number): Uint8Array {
 }
 
 /** What zlib's `info` option makes of its result (its declared type leaves that out). */
-function inflated(result: unknown): { buffer: Uint8Array; consumed: number } {
+function inflated(result: unknown): DecodedStream {
   assert(typeof result === 'object' && result !== null, 'zlib gave no result')
   assert('buffer' in result && result.buffer instanceof Uint8Array, 'zlib gave no buffer')
   assert('engine' in result && typeof result.engine === 'object', 'zlib gave no engine')

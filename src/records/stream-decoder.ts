@@ -1,9 +1,9 @@
 // Decodes many concatenated compressed streams with one of Node's decoders and into one buffer. Node's synchronous functions stop at the
 // end of a stream, and each call creates a decoder and an output chunk: for tiny streams, that costs far more than decoding them.
-// Node has no public way to keep a decoder between synchronous calls, so this uses its handle, as npm's `minizlib` does.
+// Node has no public way to keep a decoder between synchronous calls, so this uses its handle, as npm's `minizlib` does. Where the
+// handle is not known to work that way, it decodes each stream with the synchronous function, which gives the same result.
 
 import type { createInflateRaw, createZstdDecompress } from 'node:zlib'
-import { assert } from '../base/assert.ts'
 import { tooLarge } from './codec-fault.ts'
 
 type Stream = ReturnType<typeof createInflateRaw | typeof createZstdDecompress>
@@ -24,25 +24,50 @@ interface Engine {
   readonly _writeState: Uint32Array
 }
 
+/** One stream, and how many bytes of the input it took. */
+export interface DecodedStream {
+  readonly buffer: Uint8Array
+  readonly consumed: number
+}
+
+export interface StreamFormat {
+  readonly create: () => Stream
+  /** The codec's flush mode for the end of the input. */
+  readonly finish: number
+  /** Decodes the first stream through Node's public functions. */
+  readonly decodeFirst: (input: Uint8Array, bytesMax: number) => DecodedStream
+}
+
 const FIRST_OUTPUT_BYTES = 4096
+/** Node aborts the process if `writeSync` expects other arguments, and only the version tells that beforehand. */
+const NODE_MAJORS_WITH_KNOWN_HANDLE: readonly number[] = [24, 26]
+
+function engineOf(stream: Stream): Engine | undefined {
+  // oxlint-disable-next-line no-restricted-globals -- the version decides only how fast the same bytes are decoded
+  if (!NODE_MAJORS_WITH_KNOWN_HANDLE.includes(Number.parseInt(process.versions.node)))
+    return undefined
+  const { _handle: handle, _writeState: state } = stream as unknown as Partial<Engine>
+  const isKnown =
+    typeof handle?.writeSync === 'function' && state instanceof Uint32Array && state.length === 2
+  return isKnown ? { _handle: handle, _writeState: state } : undefined
+}
 
 export class StreamDecoder {
+  readonly #format: StreamFormat
   readonly #stream: Stream
-  readonly #finish: number
+  readonly #engine: Engine | undefined
   readonly #bytesMax: number
   #output: Uint8Array = Buffer.allocUnsafe(FIRST_OUTPUT_BYTES)
   #length = 0
 
-  /** `finish`: the codec's flush mode for the end of the input. `bytesMax`: of all streams together. */
-  constructor(
-    stream: Stream,
-    { finish, bytesMax }: { readonly finish: number; readonly bytesMax: number },
-  ) {
-    this.#stream = stream
-    this.#finish = finish
+  /** `bytesMax`: of all streams together. */
+  constructor(format: StreamFormat, bytesMax: number) {
+    this.#format = format
+    this.#stream = format.create()
+    this.#engine = engineOf(this.#stream)
     this.#bytesMax = bytesMax
     // `decode` has thrown the error before it is emitted.
-    stream.on('error', () => {})
+    this.#stream.on('error', () => {})
   }
 
   get length(): number {
@@ -56,13 +81,14 @@ export class StreamDecoder {
 
   /** Decodes the stream that begins at `from`, and returns where it ends. Throws CodecFault and zlib's errors. */
   decode(input: Uint8Array, from: number): number {
-    const { _handle: handle, _writeState: state } = this.#stream as unknown as Engine
-    assert(state instanceof Uint32Array, 'this version of Node has an unknown zlib handle')
+    if (this.#engine === undefined) return this.#decodeWithNewDecoder(input, from)
+    const { _handle: handle, _writeState: state } = this.#engine
+    const { finish } = this.#format
     for (let at = from; ;) {
       if (this.#length === this.#output.length) this.#grow()
       const output = this.#output
       const room = output.length - this.#length
-      handle.writeSync(this.#finish, input, at, input.length - at, output, this.#length, room)
+      handle.writeSync(finish, input, at, input.length - at, output, this.#length, room)
       if (this.#stream.errored !== null) throw this.#stream.errored
       this.#length = output.length - state[0]!
       at = input.length - state[1]!
@@ -71,9 +97,24 @@ export class StreamDecoder {
     }
   }
 
+  /** For a codec whose decoder does not begin the next stream by itself. */
+  reset(): void {
+    if ('reset' in this.#stream) this.#stream.reset()
+  }
+
   /** Frees the decoder's native memory. */
   close(): void {
     this.#stream.destroy()
+  }
+
+  #decodeWithNewDecoder(input: Uint8Array, from: number): number {
+    const room = this.#bytesMax - this.#length
+    const { buffer, consumed } = this.#format.decodeFirst(input.subarray(from), room)
+    if (buffer.length > room) throw tooLarge(this.#bytesMax)
+    while (this.#length + buffer.length > this.#output.length) this.#grow()
+    this.#output.set(buffer, this.#length)
+    this.#length += buffer.length
+    return from + consumed
   }
 
   /** One byte more than the limit tells output that fills it from output that exceeds it. */
