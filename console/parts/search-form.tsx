@@ -15,7 +15,7 @@ const FILTER_FIELDS = [
   ['headerKey', 'Header name', 'Header name'],
   ['headerValue', 'Header value', 'Header value'],
   ['jsonPath', 'JSON field', 'JSON field: a.b'],
-  ['jsonValue', 'JSON field value', 'Its value, >100'],
+  ['jsonValue', 'JSON field value', 'Field value'],
 ] as const
 
 export function SearchForm(props: {
