@@ -16,6 +16,7 @@ type Row = LinkPage['topics'][number]
 const AGAIN_MS = 2000
 const ROWS_MAX = 1000
 const PROBLEMS_MAX = 10
+const NAMES_MAX = 20
 
 const MOODS: Readonly<Record<Row['state'], string>> = {
   copying: 'warn',
@@ -24,6 +25,15 @@ const MOODS: Readonly<Record<Row['state'], string>> = {
   stopped: 'bad',
   promoting: 'warn',
   promoted: '',
+}
+
+const KINDS: Readonly<Record<string, string>> = {
+  topic: 'Topics',
+  config: 'Topic configs',
+  group: 'Group offsets',
+  acl: 'ACLs',
+  quota: 'Quotas',
+  schema: 'Schemas',
 }
 
 const lagText = (seconds: number): string =>
@@ -82,18 +92,45 @@ export function Links({ query }: ViewProps) {
         />
       </div>
       <Loaded answer={page}>
-        {(data) =>
-          data.topics.length > 0 ? (
-            <Found page={data} />
-          ) : (
-            <Empty title={search === '' ? 'There are no linked topics' : 'No linked topic matches'}>
-              To copy a Kafka or Chronik cluster with all offsets, begin with{' '}
-              <code>chronik link check --from HOST:PORT</code>.
-            </Empty>
-          )
-        }
+        {(data) => (
+          <>
+            {data.problems.map((problem) => (
+              <Problem key={JSON.stringify(problem)} problem={problem} />
+            ))}
+            {data.topics.length > 0 ? (
+              <Found page={data} />
+            ) : (
+              <Empty
+                title={search === '' ? 'There are no linked topics' : 'No linked topic matches'}
+              >
+                To copy a Kafka or Chronik cluster with all offsets, begin with{' '}
+                <code>chronik link check --from HOST:PORT</code>.
+              </Empty>
+            )}
+          </>
+        )}
       </Loaded>
     </Page>
+  )
+}
+
+function Problem({ problem }: { readonly problem: LinkPage['problems'][number] }) {
+  const { kind, severity, message } = problem
+  const names = problem.names.slice(0, NAMES_MAX)
+  const more = problem.count - names.length
+  return (
+    <Caveat>
+      <span class={`mark ${severity === 'error' ? 'bad' : 'warn'}`}>{KINDS[kind] ?? kind}</span>{' '}
+      {names.map((name, i) => (
+        <span key={name}>
+          {i > 0 && ', '}
+          <Name text={name} />
+        </span>
+      ))}
+      {more > 0 && ` and ${count(more)} more`}
+      {problem.count > 0 && ': '}
+      {message}
+    </Caveat>
   )
 }
 

@@ -401,6 +401,8 @@ tests:
       - { series: 'chronik_link_skipped_topics{job="well"}', values: 0x20 }
       - { series: 'chronik_link_skipped_topics{job="topics"}', values: 1x20 }
       - { series: 'chronik_link_metadata_failing{job="acls"}', values: 1x20 }
+      - { series: 'chronik_link_problems{job="well", kind="acl", severity="warning"}', values: 1x20 }
+      - { series: 'chronik_link_problems{job="groups", kind="group", severity="error"}', values: 3x20 }
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 4m
@@ -412,6 +414,7 @@ tests:
           - { labels: '{alertname="ChronikClusterLinkBehind", job="slow"}', value: 1 }
           - { labels: '{alertname="ChronikClusterLinkIncomplete", job="topics"}', value: 1 }
           - { labels: '{alertname="ChronikClusterLinkIncomplete", job="acls"}', value: 1 }
+          - { labels: '{alertname="ChronikClusterLinkIncomplete", job="groups"}', value: 1 }
 
   - name: descriptors, memory, restarts
     interval: 1m

@@ -250,11 +250,13 @@ groups:
           runbook: docs/alerts.md#chronikclusterlinkbehind
 
       - alert: ChronikClusterLinkIncomplete
-        expr: chronik_link_skipped_topics > 0 or chronik_link_metadata_failing > 0
+        expr: >-
+          chronik_link_skipped_topics > 0 or chronik_link_metadata_failing > 0
+          or sum by (job, kind) (chronik_link_problems{severity="error"}) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: the link leaves out topics or metadata"
+          summary: "{{ $labels.job }}: the link leaves out topics, group offsets or metadata"
           description: >-
             They would be missing or out of date after a failover.
           runbook: docs/alerts.md#chronikclusterlinkincomplete

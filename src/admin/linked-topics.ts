@@ -1,5 +1,11 @@
 // The linked topics as this node's metadata has them, for the HTTP API and the metrics.
 
+import {
+  currentProblems,
+  PROBLEM_KINDS,
+  SEVERITIES,
+  type SourceProblem,
+} from '../base/link-report.ts'
 import { type LinkStatus, linkStatusOf } from '../base/link-status.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { MetadataView } from '../controller/metadata-view.ts'
@@ -21,6 +27,12 @@ export class LinkedTopics {
       const topic = topicsById.get(topicId)
       if (topic !== undefined) yield topic.name
     }
+  }
+
+  /** What the link processes could not copy. */
+  problems(): SourceProblem[] {
+    const { links, linkReports } = this.#metadata.image
+    return currentProblems(linkReports.values(), links.values(), this.#clock.nowMs())
   }
 
   status(name: string): LinkStatus | undefined {
@@ -75,5 +87,23 @@ export function declareLinkedTopicMetrics(
     'chronik_link_missed_records',
     "Offsets that a linked topic's source deleted before they were copied",
     ({ missedRecords }) => missedRecords,
+  )
+  metrics.readEach(
+    'gauge',
+    {
+      name: 'chronik_link_problems',
+      help: 'Topics, configs, groups, ACLs, quotas and schemas that links left out or that are stale; reported by the controller',
+      labels: ['kind', 'severity'],
+    },
+    () => {
+      const problems = isController() ? topics.problems() : []
+      return PROBLEM_KINDS.flatMap((kind) =>
+        SEVERITIES.flatMap((severity) => {
+          const own = problems.filter((one) => one.kind === kind && one.severity === severity)
+          const value = own.reduce((sum, { count }) => sum + Math.max(1, count), 0)
+          return value === 0 ? [] : [{ labels: [kind, severity], value }]
+        }),
+      )
+    },
   )
 }

@@ -75,8 +75,12 @@ export class OffsetsWatch {
   async #read(): Promise<number> {
     const topicIds = this.#options.topicIds()
     const unauthorized: string[] = []
-    const onUnauthorized = (group: string): void => void unauthorized.push(group)
-    const groups = await allCommitted(this.#options.cluster, { onUnauthorized })
+    const onFailure = (group: string | null, error: unknown): void => {
+      const isDenied = error instanceof KafkaError && error.error === 'GROUP_AUTHORIZATION_FAILED'
+      if (group === null || !isDenied) throw error
+      unauthorized.push(group)
+    }
+    const groups = await allCommitted(this.#options.cluster, { onFailure })
     const offsets = encodeOffsets(groups, topicIds)
     this.#unauthorized = unauthorized
     this.#failure = undefined

@@ -1,6 +1,6 @@
 // A linked topic's state and lag, as the command line, the HTTP API and the metrics show them.
 
-import { knownLagOf, LinkPhase, type TopicLink } from './topic-link.ts'
+import { isStoppedForGood, knownLagOf, LinkPhase, type TopicLink } from './topic-link.ts'
 
 export const LINK_STATES = [
   'copying',
@@ -46,13 +46,10 @@ export function linkStatusOf(
     sourceClusterId,
     state: stateOf(link, isRunning),
     partitions: partitionCount,
-    lagRecords:
-      reported.length < partitionCount
-        ? null
-        : reported.reduce((sum, one) => sum + knownLagOf(one), 0),
+    lagRecords: reported.length < partitionCount ? null : cappedSum(reported.map(knownLagOf)),
     lagSeconds:
       caughtUpAtMs < 0 || link.phase !== LinkPhase.linked ? null : Math.round(lagMs) / 1000,
-    missedRecords: partitions.reduce((sum, { missed }) => sum + missed, 0),
+    missedRecords: cappedSum(partitions.map(({ missed }) => missed)),
     reportedAtMs,
     problems: partitions.flatMap(({ index: partition, stopped, missed, mayLackTombstones }) =>
       [
@@ -64,10 +61,15 @@ export function linkStatusOf(
   }
 }
 
+/** Each of a source's offsets may be near the largest safe integer. */
+const cappedSum = (values: readonly number[]): number =>
+  values.reduce((sum, value) => Math.min(sum + value, Number.MAX_SAFE_INTEGER), 0)
+
 function stateOf({ phase, partitions, caughtUpAtMs }: TopicLink, isRunning: boolean): LinkState {
   if (phase === LinkPhase.promoted) return 'promoted'
   if (phase === LinkPhase.promoting) return 'promoting'
-  if ([...partitions.values()].some(({ stopped }) => stopped !== null)) return 'stopped'
-  if (!isRunning) return 'inactive'
+  const stopped = [...partitions.values()].filter((one) => one.stopped !== null)
+  if (!isRunning && !stopped.some(isStoppedForGood)) return 'inactive'
+  if (stopped.length > 0) return 'stopped'
   return caughtUpAtMs < 0 ? 'copying' : 'following'
 }

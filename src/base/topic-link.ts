@@ -62,6 +62,12 @@ export const WITHOUT_SEALING = -1
 export const SOURCE_EPOCHS_MAX = 64
 export const STOP_REASON_LENGTH_MAX = 500
 
+/** Begins a stop reason that clears automatically. */
+export const WAITING = 'waiting: '
+
+export const isStoppedForGood = ({ stopped }: PartitionLink): boolean =>
+  stopped !== null && !stopped.startsWith(WAITING)
+
 export const unreportedPartition = (index: number): PartitionLink => ({
   ...{ index, end: 0, copiedEnd: -1, sourceEnd: -1, missed: 0, mayLackTombstones: false },
   ...{ stopped: null, epochs: [], anchor: null },

@@ -8,7 +8,13 @@ import { atController } from './admin-topics.ts'
 import { throwIfError } from './client-error.ts'
 import type { Cluster } from './cluster.ts'
 
-const asFilter = (filter: AccessRuleFilter) => ({
+export const asCreation = ({ patternType, permission, ...rule }: AccessRule) => ({
+  ...rule,
+  resourcePatternType: patternType,
+  permissionType: permission,
+})
+
+export const asFilter = (filter: AccessRuleFilter) => ({
   resourceTypeFilter: filter.resourceType,
   resourceNameFilter: filter.resourceName,
   patternTypeFilter: filter.patternType,
@@ -39,11 +45,7 @@ export async function addAccessRules(
 ): Promise<void> {
   await atController(cluster, true, async (connection) => {
     const answer = await connection.request(createAcls, () => ({
-      creations: rules.map(({ patternType, permission, ...rule }) => ({
-        ...rule,
-        resourcePatternType: patternType,
-        permissionType: permission,
-      })),
+      creations: rules.map(asCreation),
     }))
     for (const { errorCode, errorMessage } of answer.results) {
       throwIfError(errorCode, 'add ACLs', errorMessage)

@@ -1,9 +1,9 @@
 // Configuration of topics, nodes and groups: read and change.
 
-import { ErrorCode } from '../protocol/error-codes.ts'
+import { ErrorCode, isRetriable } from '../protocol/error-codes.ts'
 import { describeConfigs } from '../protocol/messages/describe-configs.ts'
 import { incrementalAlterConfigs } from '../protocol/messages/incremental-alter-configs.ts'
-import { throwIfError } from './client-error.ts'
+import { KafkaError, throwIfError } from './client-error.ts'
 import { atController } from './admin-topics.ts'
 import type { Cluster } from './cluster.ts'
 
@@ -53,34 +53,31 @@ export async function describeConfig(
   cluster: Cluster,
   { type, name }: ConfigResource,
 ): Promise<ConfigEntry[]> {
-  return (await describeSome(cluster, type, [name], [])).flatMap(({ entries }) => entries)
+  return (await describeSome(cluster, type, [name], false)).flatMap(({ entries }) => entries)
 }
 
-/** By topic; null where an ACL denies it. A topic that does not exist is left out. Throws KafkaError, RequestError. */
+/** By topic. A topic that does not exist is left out, and one that the broker refuses has the error. Throws KafkaError, RequestError. */
 export async function configsOfTopics(
   cluster: Cluster,
   topics: readonly string[],
-): Promise<Map<string, ConfigEntry[] | null>> {
-  const { UNKNOWN_TOPIC_OR_PARTITION: missing, TOPIC_AUTHORIZATION_FAILED: denied } = ErrorCode
-  const found = new Map<string, ConfigEntry[] | null>()
+): Promise<Map<string, ConfigEntry[] | KafkaError>> {
+  const found = new Map<string, ConfigEntry[] | KafkaError>()
   for (let at = 0; at < topics.length; at += TOPICS_AT_ONCE) {
-    const some = await describeSome(cluster, 'topic', topics.slice(at, at + TOPICS_AT_ONCE), [
-      missing,
-      denied,
-    ])
-    for (const { name, errorCode, entries } of some) {
-      if (errorCode !== missing) found.set(name, errorCode === denied ? null : entries)
+    const names = topics.slice(at, at + TOPICS_AT_ONCE)
+    for (const { name, error, entries } of await describeSome(cluster, 'topic', names, true)) {
+      if (error?.code !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) found.set(name, error ?? entries)
     }
   }
   return found
 }
 
+/** With `returnsErrors`, it throws only if every resource has a transient error. */
 function describeSome(
   cluster: Cluster,
   type: ConfigResource['type'],
   names: readonly string[],
-  expectedErrors: readonly number[],
-): Promise<{ name: string; errorCode: number; entries: ConfigEntry[] }[]> {
+  returnsErrors: boolean,
+): Promise<{ name: string; error: KafkaError | undefined; entries: ConfigEntry[] }[]> {
   return atController(cluster, true, async (connection) => {
     const { results } = await connection.request(describeConfigs, () => ({
       resources: names.map((resourceName) => ({
@@ -89,17 +86,22 @@ function describeSome(
         configurationKeys: null,
       })),
     }))
+    const isUnavailable = results.every(
+      ({ errorCode }) =>
+        isRetriable(errorCode) && errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+    )
     return results.map(({ resourceName, errorCode, errorMessage, configs }) => {
-      if (!expectedErrors.includes(errorCode)) {
-        throwIfError(errorCode, `configuration of ${type} ${resourceName}`, errorMessage)
-      }
+      const context = `configuration of ${type} ${resourceName}`
+      const error =
+        errorCode === ErrorCode.NONE ? undefined : new KafkaError(errorCode, context, errorMessage)
+      if (error !== undefined && (isUnavailable || !returnsErrors)) throw error
       const entries = configs.map(({ name, value, readOnly, configSource }) => {
         const source = SOURCES[configSource] ?? 'unknown'
         return { name, value, readOnly, isDefault: source !== type && source !== 'node', source }
       })
       return {
         name: resourceName,
-        errorCode,
+        error,
         entries: entries.toSorted((a, b) => (a.name < b.name ? -1 : 1)),
       }
     })

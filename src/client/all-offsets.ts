@@ -29,8 +29,11 @@ export interface CommittedOfGroup {
 
 interface OffsetsOptions {
   readonly requireStable?: boolean
-  /** Gets each group that the user may list but not describe, which is then left out. Without it, such a group is an error. */
-  readonly onUnauthorized?: (groupId: string) => void
+  /**
+   * Gets each group whose offsets can't be read, which is then left out, and null if the groups of some coordinator are missing. Without
+   * it, either is an error.
+   */
+  readonly onFailure?: (groupId: string | null, error: unknown) => void
 }
 
 export const UNSTABLE_OFFSET = -1
@@ -65,7 +68,9 @@ export async function allCommitted(
   const isUnproven = found.length < nodes.length && lists.some(({ isHidden }) => isHidden)
   if (!isComplete(lists) || isUnproven || found.length === 0) {
     const missing = 'some groups have no coordinator'
-    throw failure ?? new KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE, missing)
+    failure ??= new KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE, missing)
+    if (options.onFailure === undefined) throw failure
+    options.onFailure(null, failure)
   }
   const committed = found.flatMap((one) => one.committed)
   return committed.toSorted((a, b) => (a.group < b.group ? -1 : 1))
@@ -156,12 +161,13 @@ async function committedBy(
   options: OffsetsOptions,
 ): Promise<CommittedOfGroup[]> {
   const { requireStable = false } = options
+  const isStrict = requireStable || options.onFailure !== undefined
   const groups = await fetchOffsets(connection, groupIds, requireStable)
-  return readable(groups, options).map(({ groupId: group, topics, errorCode }) => {
+  return readEach(groups, options, ({ groupId: group, topics, errorCode }) => {
     throwIfError(errorCode, `offsets of group ${group}`)
     for (const { name, partitions } of topics) {
       for (const one of partitions) {
-        if (requireStable && stillExists(one) && !isUnstable(one))
+        if (isStrict && stillExists(one) && !isUnstable(one))
           throwIfError(one.errorCode, `offset of group ${group} in ${name}-${one.partitionIndex}`)
       }
     }
@@ -191,7 +197,7 @@ async function startOffsetsOf(
   const { groups } = await connection.request(describeShareGroupOffsets, () => ({
     groups: groupIds.map((groupId) => ({ groupId, topics: null })),
   }))
-  return readable(groups, options).map(({ groupId: group, topics, errorCode, errorMessage }) => {
+  return readEach(groups, options, ({ groupId: group, topics, errorCode, errorMessage }) => {
     throwIfError(errorCode, `offsets of share group ${group}`, errorMessage)
     return {
       group,
@@ -209,15 +215,20 @@ async function startOffsetsOf(
   })
 }
 
-function readable<Group extends { readonly groupId: string; readonly errorCode: number }>(
+/** `read` throws KafkaError for a group whose offsets can't be read. */
+function readEach<Group extends { readonly groupId: string; readonly errorCode: number }>(
   groups: readonly Group[],
-  { onUnauthorized }: OffsetsOptions,
-): Group[] {
-  return groups.filter((group) => {
-    if (onUnauthorized === undefined || group.errorCode !== ErrorCode.GROUP_AUTHORIZATION_FAILED)
-      return stillExists(group)
-    onUnauthorized(group.groupId)
-    return false
+  { onFailure }: OffsetsOptions,
+  read: (group: Group) => CommittedOfGroup,
+): CommittedOfGroup[] {
+  return groups.filter(stillExists).flatMap((group) => {
+    try {
+      return [read(group)]
+    } catch (error) {
+      if (onFailure === undefined || !(error instanceof KafkaError)) throw error
+      onFailure(group.groupId, error)
+      return []
+    }
   })
 }
 

@@ -10,6 +10,7 @@ import { retrying, type RetryLimits } from './retrying.ts'
 const KEY_TYPES = { group: 0, transaction: 1 } as const
 /** Since it, several keys are asked for at once. */
 const BATCHED_SINCE = 4
+const KEYS_AT_ONCE = 1_000
 
 export class Coordinator {
   readonly #cluster: Cluster
@@ -40,6 +41,28 @@ export class Coordinator {
   async connection(): Promise<BrokerConnection> {
     this.#address ??= await this.#find()
     return this.#cluster.connectionTo(this.#address, this.#lane)
+  }
+
+  /**
+   * Finds the unknown coordinators of many groups of one cluster in few requests. A group that is left without one looks for it at its next
+   * call, which reports the error. Throws RequestError.
+   */
+  static async findAll(cluster: Cluster, groups: readonly Coordinator[]): Promise<void> {
+    const unknown = groups.filter((one) => one.#address === undefined && one.#kind === 'group')
+    for (let at = 0; at < unknown.length; at += KEYS_AT_ONCE) {
+      const connection = await cluster.anyConnection()
+      if ((connection.versionOf(findCoordinator) ?? 0) < BATCHED_SINCE) return
+      const some = new Map(unknown.slice(at, at + KEYS_AT_ONCE).map((one) => [one.#key, one]))
+      const { coordinators } = await connection.request(findCoordinator, () => ({
+        coordinatorKeys: [...some.keys()],
+        keyType: KEY_TYPES.group,
+      }))
+      for (const { key, errorCode, nodeId, host, port } of coordinators) {
+        const group = some.get(key)
+        if (group !== undefined && errorCode === ErrorCode.NONE)
+          group.#address = { nodeId, host, port }
+      }
+    }
   }
 
   /** Asks again next time. */

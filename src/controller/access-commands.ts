@@ -8,6 +8,7 @@ import {
   type AccessRule,
   type AccessRuleFilter,
   filterProblem,
+  lengthProblem,
   ruleProblem,
 } from '../security/access-rule.ts'
 import { type CommandResult, type DeleteAccessRulesResult, DONE, failed } from './commands.ts'
@@ -27,8 +28,6 @@ export interface AccessCommandsOptions {
     decide: (state: MetadataState) => Decision<MetadataRecord, Response>,
   ) => Promise<CommandOutcome<Response>>
 }
-
-const NAME_LENGTH_MAX = 1000
 
 type Change = Extract<MetadataRecord, { type: 'accessRule' }>
 
@@ -112,11 +111,4 @@ function decide(
     return DONE
   })
   return { changes, response }
-}
-
-function lengthProblem({ resourceName, principal, host }: AccessRule): string | undefined {
-  const isTooLong = [resourceName, principal, host].some(({ length }) => length > NAME_LENGTH_MAX)
-  return isTooLong
-    ? `The resource name, principal and host of an ACL may have at most ${NAME_LENGTH_MAX} characters each`
-    : undefined
 }

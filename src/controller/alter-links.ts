@@ -2,6 +2,14 @@
 
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
 import {
+  isLive,
+  LINK_REPORTS_MAX,
+  type LinkReport,
+  REPORT_LENGTH_MAX,
+  reportKey,
+  reportLength,
+} from '../base/link-report.ts'
+import {
   isLocalConfig,
   LinkPhase,
   type PartitionLink,
@@ -26,6 +34,7 @@ type Context = DecisionContext & { readonly nowMs: number }
 type Decided = Decision<MetadataRecord, CommandResult>
 
 const CLUSTER_ID_LENGTH_MAX = 255
+const SELECTION_LENGTH_MAX = 255
 const NONE_TWICE: ReadonlySet<string> = new Set()
 const UNCHANGED: Decided = { changes: [], response: DONE }
 
@@ -55,6 +64,7 @@ function decideOne(state: MetadataState, change: LinkChange, context: Context): 
   }
   const { action, name, topicId, partitions } = change
   if (action === LinkAction.create) return create(state, change, context)
+  if (action === LinkAction.reportProblems) return reportProblems(state, change, context)
   const topic = state.topics.get(name)
   const link = state.links.get(topicId)
   if (topic?.id !== topicId || link === undefined) {
@@ -119,6 +129,42 @@ function create(state: MetadataState, change: LinkChange, context: Context): Dec
     createdAtMs: Math.floor(context.nowMs),
   })
   return { changes: [...created.changes, ...changes], response }
+}
+
+/** Also removes the reports of this source's link processes that have ended, and the oldest one if there are too many. */
+function reportProblems(state: MetadataState, change: LinkChange, { nowMs }: Context): Decided {
+  const { sourceClusterId, leaseMs, report = null } = change
+  if (levelOf(state) < Level.LINK_REPORTS) {
+    return refused(
+      'INVALID_REQUEST',
+      `A link's report needs ${LEVEL_FEATURE} ${Level.LINK_REPORTS}.`,
+    )
+  }
+  if (
+    report === null ||
+    sourceClusterId.length > CLUSTER_ID_LENGTH_MAX ||
+    report.selection.length > SELECTION_LENGTH_MAX ||
+    reportLength(report.problems) > REPORT_LENGTH_MAX ||
+    report.problems.some(({ names, count }) => count < names.length)
+  ) {
+    return refused('INVALID_REQUEST', "The link's report is missing or out of bounds.")
+  }
+  const added = { ...report, sourceClusterId, leaseMs, reportedAtMs: Math.floor(nowMs) }
+  const others = [...state.linkReports.values()].filter(
+    (one) => reportKey(one) !== reportKey(added),
+  )
+  const kept = others
+    .filter((one) => one.sourceClusterId !== sourceClusterId || isLive(one, nowMs))
+    .toSorted((a, b) => b.reportedAtMs - a.reportedAtMs)
+    .slice(0, LINK_REPORTS_MAX - 1)
+  const recordOf = (one: LinkReport, isRemoved: boolean): MetadataRecord => ({
+    ...one,
+    type: 'linkReport',
+    isRemoved,
+  })
+  const removed = others.filter((one) => !kept.includes(one))
+  const changes = removed.map((one) => recordOf({ ...one, problems: [] }, true))
+  return { changes: [...changes, recordOf(added, false)], response: DONE }
 }
 
 /** Partitions are added even if a config is refused, so that their records are still copied. */

@@ -34,6 +34,7 @@ export function backupImage(image: MetadataImage): MetadataImage {
     bucketLease: undefined,
     // A linked topic is restored as an ordinary one.
     links: new Map(),
+    linkReports: new Map(),
     features: new Map([...image.features, [LEVEL_FEATURE, Math.min(levelOf(image), BACKUP_LEVEL)]]),
   }
 }

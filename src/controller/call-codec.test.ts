@@ -33,5 +33,6 @@ test('alterLinks keeps the bytes of level 14', () => {
   assert.deepEqual(LinkAction, {
     ...{ create: 0, claim: 1, update: 2, report: 3 },
     ...{ beginPromotion: 4, finishPromotion: 5, endCopy: 6 },
+    reportProblems: 7,
   })
 })

@@ -34,7 +34,10 @@ export const isUndecided = ({ errorCode }: CommandResult): boolean =>
   errorCode === ErrorCode.KAFKA_STORAGE_ERROR ||
   errorCode === ErrorCode.REQUEST_TIMED_OUT
 
-export type LinkChange = RequestOf<typeof alterLinksApi>['changes'][number]
+type RequestedLinkChange = RequestOf<typeof alterLinksApi>['changes'][number]
+/** A node of an earlier version forwards no `report`. */
+export type LinkChange = Omit<RequestedLinkChange, 'report'> &
+  Partial<Pick<RequestedLinkChange, 'report'>>
 
 export interface ConfigText {
   readonly name: string

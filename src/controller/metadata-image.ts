@@ -5,6 +5,7 @@ import { asLogId, type LogId, type NodeId, type Offset } from '../base/brand.ts'
 import type { BucketLease } from '../base/bucket-lease.ts'
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
 import type { TierState } from '../base/tier-state.ts'
+import type { LinkReport } from '../base/link-report.ts'
 import type { TopicLink } from '../base/topic-link.ts'
 import type { AccessRules } from '../security/access-rules.ts'
 import type { DelegationToken } from '../security/delegation-token.ts'
@@ -55,6 +56,8 @@ export interface MetadataImage extends MembersImage {
   readonly bucketLease: BucketLease | undefined
   /** By topic id: the topics that a cluster link copies, or has copied. */
   readonly links: ReadonlyMap<string, TopicLink>
+  /** By `reportKey`: what each link process could not copy. */
+  readonly linkReports: ReadonlyMap<string, LinkReport>
 }
 
 /** The quotas of one user, client id or address, or of all that have none of their own; at least one. */

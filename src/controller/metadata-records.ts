@@ -20,6 +20,7 @@ import { draining } from './records/draining.ts'
 import { feature } from './records/feature.ts'
 import { groupConfig } from './records/group-config.ts'
 import { level } from './records/level.ts'
+import { linkReport } from './records/link-report.ts'
 import { topicLink } from './records/topic-link.ts'
 import { metadataVoters, partitionVoters } from './records/voters.ts'
 import { partitions } from './records/partitions.ts'
@@ -57,6 +58,7 @@ const KINDS = {
   metadataVoters,
   topicConfig,
   topicLink,
+  linkReport,
   topicDeleted,
 }
 

@@ -230,6 +230,20 @@ const PROMOTED_LINK: readonly MetadataRecord[] = [
   { ...LINK, sequence: 2, phase: 2, partitions: [{ ...LINKED_PARTITION, copiedEnd: 2 ** 40 - 2 }] },
 ]
 
+const LINK_REPORT = {
+  type: 'linkReport',
+  sourceClusterId: 'söurce',
+  reportedAtMs: 1_767_225_600_000,
+  leaseMs: 12_000,
+  problems: [{ kind: 'group', severity: 'error', message: 'stale', names: ['a', 'ü'], count: 3 }],
+} as const
+const LINK_REPORTS: readonly MetadataRecord[] = [
+  { type: 'level', level: 15 },
+  { ...LINK_REPORT, selection: 'kept', isRemoved: false },
+  { ...LINK_REPORT, selection: 'gone', isRemoved: false },
+  { ...LINK_REPORT, selection: 'gone', isRemoved: true },
+]
+
 /** By level of formats. */
 const STATES: Readonly<Record<string, MetadataState>> = {
   'metadata-snapshot-v1': STATE,
@@ -243,6 +257,7 @@ const STATES: Readonly<Record<string, MetadataState>> = {
   'metadata-snapshot-group-configs': GROUP_CONFIGS.reduce(applyRecord, STATE),
   'metadata-snapshot-links': LINKS.reduce(applyRecord, STATE),
   'metadata-snapshot-promoted-link': PROMOTED_LINK.reduce(applyRecord, STATE),
+  'metadata-snapshot-link-reports': LINK_REPORTS.reduce(applyRecord, STATE),
 }
 const fixtureOf = (name: string): string => join(import.meta.dirname, 'fixtures', `${name}.bin`)
 

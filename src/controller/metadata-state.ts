@@ -19,6 +19,7 @@ export interface MetadataState extends MetadataImage {
   readonly delegationTokens: MapOf<MetadataImage['delegationTokens']>
   readonly clientQuotas: MapOf<MetadataImage['clientQuotas']>
   readonly links: MapOf<MetadataImage['links']>
+  readonly linkReports: MapOf<MetadataImage['linkReports']>
   readonly tiers: PersistentMap<TierState, LogId>
   readonly formerManifests: PersistentMap<string, LogId>
   readonly reassignments: PersistentMap<PartitionKey, LogId>
@@ -54,6 +55,7 @@ export const EMPTY_METADATA: MetadataState = {
   formerManifests: PersistentMap.empty(),
   bucketLease: undefined,
   links: PersistentMap.empty(),
+  linkReports: PersistentMap.empty(),
 }
 
 /** The state after one batch; `next` is the offset after it. */

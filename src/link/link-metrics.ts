@@ -3,11 +3,11 @@
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { LinkProgress } from './link-types.ts'
 
-/** `failing`: for each kind of metadata, whether its last round failed. */
+/** `failing`: for each kind of metadata, whether its last round failed or left an item out. */
 export function declareLinkMetrics(
   metrics: Metrics,
   progress: () => LinkProgress,
-  failing: ReadonlyMap<string, boolean>,
+  failing: () => Iterable<readonly [part: string, isFailing: boolean]>,
 ): void {
   metrics.read(
     'counter',
@@ -45,10 +45,10 @@ export function declareLinkMetrics(
     'gauge',
     {
       name: 'chronik_link_metadata_failing',
-      help: '1 if the last attempt to copy acls, quotas or schemas failed',
+      help: '1 if the last attempt to copy groups, acls, quotas or schemas failed, wholly or in part',
       labels: ['part'],
     },
     () =>
-      Array.from(failing, ([part, isFailing]) => ({ labels: [part], value: Number(isFailing) })),
+      Array.from(failing(), ([part, isFailing]) => ({ labels: [part], value: Number(isFailing) })),
   )
 }

@@ -1,20 +1,30 @@
-// A running link (decision 0052): the record path, and beside it three loops that discover topics, store progress and copy group offsets.
+// A running link (decision 0052): the record path, and loops that discover topics, copy group offsets, and store progress and problems.
 
 import { Waiting } from '../backup/waiting.ts'
-import { allCommitted } from '../client/all-offsets.ts'
+import { Level } from '../base/format-level.ts'
+import type { LinkProblem, ProblemKind } from '../base/link-report.ts'
+import { allCommitted, type CommittedOfGroup } from '../client/all-offsets.ts'
 import { unlessSlow } from '../client/client-env.ts'
 import { isTransient } from '../client/client-error.ts'
 import { QuietLog } from '../env/quiet-log.ts'
-import { OffsetCopier } from './copy/offset-copier.ts'
+import { ConfirmedOffsets } from './copy/confirmed-offsets.ts'
+import { OffsetCopier, unreadableReason } from './copy/offset-copier.ts'
 import { RecordCopier } from './copy/record-copier.ts'
 import { LinkStateWriter } from './copy/state-writer.ts'
 import { type DiscoveryOptions, TopicDiscovery } from './copy/topic-discovery.ts'
-import type { LinkProgress } from './link-types.ts'
+import { DestinationLevel } from './destination-level.ts'
+import { COMPLETE_ADVICE, LinkCompletion } from './link-completion.ts'
+import { LinkProblems, reasonOf } from './link-problems.ts'
+import { isOperatingError, type LinkProgress } from './link-types.ts'
+import { ReportWriter } from './report-writer.ts'
 
 const DISCOVERY_MS_MAX = 10_000
 const OFFSETS_INTERVAL_MS = 1_000
 /** How long group offsets wait for the records that were written before them. */
 const OFFSETS_WAIT_MS = 5_000
+/** A group that the destination can't take is tried again in the next round. */
+const GROUP_RETRY_MS = 1_000
+const CHECK_INTERVAL_MS = 1_000
 const POLL_MS = 100
 const RETRY_MS = 500
 const RELEASE_MS = 3_000
@@ -24,12 +34,21 @@ export class LinkRun {
   readonly copier: RecordCopier
   readonly writer: LinkStateWriter
   readonly offsets: OffsetCopier
+  readonly problems: LinkProblems
+  readonly completion: LinkCompletion
+  readonly level: DestinationLevel
+  readonly #reports: ReportWriter
+  readonly #confirmedOffsets = new ConfirmedOffsets()
   readonly #options: DiscoveryOptions
   readonly #discovery: TopicDiscovery
   readonly #quietLog: QuietLog
   readonly #waiting = new Waiting()
   readonly #end = Promise.withResolvers<void>()
   #unreadableGroups = new Map<string, string>()
+  /** The groups with offsets in linked topics, as last read. */
+  #knownGroups = new Set<string>()
+  /** The first round of discovery, which claims the topics, is under way. */
+  #isStarting = true
   #isReportDue = false
   #isOver = false
 
@@ -37,6 +56,7 @@ export class LinkRun {
     const { source, destination, log } = options
     this.#options = options
     this.#quietLog = new QuietLog({ clock: source.env.clock, log, intervalMs: LOG_INTERVAL_MS })
+    this.level = new DestinationLevel(destination)
     this.copier = new RecordCopier(options, {
       reportDue: () => {
         this.#isReportDue = true
@@ -44,9 +64,12 @@ export class LinkRun {
       },
       failed: this.#end.reject,
     })
-    this.writer = new LinkStateWriter(destination, this.copier)
+    this.writer = new LinkStateWriter(destination, this.copier, this.#quietLog)
     this.offsets = new OffsetCopier(options)
-    this.#discovery = new TopicDiscovery(options, this.copier, this.writer)
+    this.problems = new LinkProblems(source.env.clock, log)
+    this.completion = new LinkCompletion(options)
+    this.#reports = new ReportWriter(options)
+    this.#discovery = new TopicDiscovery(options, this)
   }
 
   get progress(): LinkProgress {
@@ -60,7 +83,14 @@ export class LinkRun {
       promotedTopics: this.#discovery.promoted.size,
       groups: outcome.copied,
       skippedGroups: new Map([...outcome.skipped, ...this.#unreadableGroups]),
+      problems: this.#allProblems(),
+      isComplete: this.completion.isComplete,
     }
+  }
+
+  /** Whether it is waiting for a response that brings the copy forward. The request timeout bounds that. */
+  get isBusy(): boolean {
+    return this.#isStarting || this.copier.isWriting
   }
 
   problemOf(topic: string): string | undefined {
@@ -69,13 +99,11 @@ export class LinkRun {
 
   /** Runs until `stop`, and waits for clusters that are unavailable. Throws LinkError, or a client error that no retry can fix. */
   async run(): Promise<void> {
-    this.#repeat('discover topics', async () => {
-      await this.#discovery.reconcile()
-      await this.#pause(
-        this.#options.isDraining === true
-          ? RETRY_MS
-          : Math.min(this.writer.intervalMs, DISCOVERY_MS_MAX),
-      )
+    const { isDraining = false, copiesGroups = true } = this.#options
+    this.#repeat('discover topics', () => this.#discover(), 'topic')
+    this.#repeat('check its partitions', async () => {
+      await this.#pause(CHECK_INTERVAL_MS)
+      if (!this.#isOver) this.copier.checkPartitions()
     })
     this.#repeat('store its progress', async () => {
       this.#isReportDue = false
@@ -83,11 +111,18 @@ export class LinkRun {
       await this.#pause(POLL_MS)
       await this.#pause(this.writer.intervalMs - POLL_MS, () => this.#isReportDue)
     })
-    if (this.#options.isDraining !== true && this.#options.copiesGroups !== false) {
-      this.#repeat('copy group offsets', async () => {
+    if (!isDraining) {
+      this.#repeat('store its problems', async () => {
+        await this.#pause(CHECK_INTERVAL_MS)
+        if (!this.#isOver) await this.#storeProblems(this.writer.leaseMs)
+      })
+    }
+    if (!isDraining && copiesGroups) {
+      const round = async (): Promise<void> => {
         await this.#copyOffsets()
         await this.#pause(OFFSETS_INTERVAL_MS)
-      })
+      }
+      this.#repeat('copy group offsets', round, 'group')
     }
     try {
       await this.#end.promise
@@ -95,16 +130,48 @@ export class LinkRun {
       this.#isOver = true
       this.#waiting.wake()
       this.copier.close()
+      this.offsets.close()
       // Without this the lease expires, a little later.
-      const released = this.writer
-        .report(0)
-        .catch((error: unknown) => this.#warn('release its topics', error))
+      const released = Promise.all([
+        this.writer.report(0),
+        isDraining || this.#storeProblems(0),
+      ]).catch((error: unknown) => this.#warn('release its topics', error))
       await unlessSlow(this.#options.source.env.timers, released, RELEASE_MS)
     }
   }
 
   stop(): void {
     this.#end.resolve()
+  }
+
+  async #discover(): Promise<void> {
+    const { source, log, isDraining = false } = this.#options
+    if (this.completion.isComplete) {
+      if (!isDraining) log.info(COMPLETE_ADVICE)
+      return this.#waiting.until(() => this.#isOver)
+    }
+    const startMs = source.env.clock.monotonicMs()
+    try {
+      await this.level.refresh()
+      await this.#discovery.reconcile()
+    } finally {
+      this.#isStarting = false
+    }
+    this.problems.copied('topic', [], startMs)
+    this.problems.copied('config', this.#discovery.droppedConfigs, this.#discovery.plannedMs)
+    await this.#pause(isDraining ? RETRY_MS : Math.min(this.writer.intervalMs, DISCOVERY_MS_MAX))
+  }
+
+  #allProblems(): LinkProblem[] {
+    return this.completion.isComplete ? [] : [...this.#discovery.errors, ...this.problems.all]
+  }
+
+  async #storeProblems(leaseMs: number): Promise<void> {
+    const { clusterId, isStandingBy } = this.#discovery
+    // The process that has taken over knows better. After a failover, the last report says what was missing.
+    if (clusterId === undefined || isStandingBy || this.completion.isComplete) return
+    if (this.level.has(Level.LINK_REPORTS))
+      await this.#reports.write(clusterId, this.#allProblems(), leaseMs)
   }
 
   /**
@@ -116,41 +183,71 @@ export class LinkRun {
     // Taken first: a generation that is claimed later must not write these offsets over its predecessor's newer ones.
     const { partitions } = this.copier
     if (partitions.length === 0) return
+    this.problems.expect('group')
     const unreadable = new Map<string, string>()
+    let unlisted: unknown
     const committed = await allCommitted(source, {
-      onUnauthorized: (group) =>
-        unreadable.set(group, "the link's user lacks the Describe ACL on it in the source"),
+      onFailure: (group, error) => {
+        if (group === null) unlisted = error
+        else unreadable.set(group, unreadableReason(error))
+      },
     })
-    for (const [group, reason] of unreadable) {
-      if (!this.#unreadableGroups.has(group))
-        this.#options.log.warn("a group's offsets are not copied", { group, reason })
-    }
-    this.#unreadableGroups = unreadable
+    // A node that lost a group may have failed to return what its successor has returned.
+    for (const { group } of committed) unreadable.delete(group)
+    this.#noteUnread(committed, unreadable, unlisted)
     const readMs = source.env.clock.monotonicMs()
     const running = () =>
-      partitions.filter(
-        (one) => !one.isStopped && !one.owner.isDropped && one.waitingFor === undefined,
-      )
+      partitions.filter((one) => !one.isStopped && !one.owner.isDropped && one.delay === undefined)
     for (let waitedMs = 0; waitedMs < OFFSETS_WAIT_MS; waitedMs += POLL_MS) {
       if (running().every(({ copiedUpToMs }) => copiedUpToMs >= readMs)) break
       await this.#pause(POLL_MS)
     }
-    // Offsets are read by topic name, so they count only where the source's log has continued the copy since.
-    if (!this.#isOver)
-      await this.offsets.copy(
-        committed,
-        running().filter(({ confirmedMs }) => confirmedMs >= readMs),
-      )
+    if (this.#isOver) return
+    const held = partitions.filter((one) => !one.isStopped && !one.owner.isDropped)
+    const confirmed = this.#confirmedOffsets.take(committed, readMs, held)
+    await this.offsets.copy(confirmed, held, GROUP_RETRY_MS)
+    if (this.#isOver) return
+    const { skipped, failed } = this.offsets.outcome
+    const problems = Array.from(
+      new Map([...skipped, ...failed, ...unreadable]),
+      ([name, message]): LinkProblem => {
+        const severity = failed.has(name) || unreadable.has(name) ? 'error' : 'warning'
+        return { kind: 'group', severity, name, message: `not copied: ${message}` }
+      },
+    )
+    const asOfMs = Math.min(readMs, this.#confirmedOffsets.asOfMs(running()))
+    this.problems.copied('group', problems, unlisted === undefined ? asOfMs : -Infinity)
+    if (unlisted !== undefined) this.#fail('list all groups', 'group', unlisted)
   }
 
-  #repeat(task: string, round: () => Promise<void>): void {
+  /** If a coordinator did not list its groups, adds those that were known before to `unreadable`. */
+  #noteUnread(
+    committed: readonly CommittedOfGroup[],
+    unreadable: Map<string, string>,
+    unlisted: unknown,
+  ): void {
+    const linked = committed.filter(({ topics }) =>
+      topics.some(({ name }) => this.copier.topics.has(name)),
+    )
+    const read = new Set(committed.map(({ group }) => group))
+    for (const group of this.#knownGroups) {
+      if (unlisted !== undefined && !read.has(group) && !unreadable.has(group))
+        unreadable.set(group, 'its coordinator in the source is unavailable')
+    }
+    this.#knownGroups = new Set([...linked.map(({ group }) => group), ...unreadable.keys()])
+    this.#unreadableGroups = unreadable
+  }
+
+  /** Failures are reported as problems of `kind`. No failure to copy group offsets ends the link, since the records matter more. */
+  #repeat(task: string, round: () => Promise<void>, kind?: ProblemKind): void {
+    const isRetried = kind === 'group' ? isOperatingError : isTransient
     const loop = async (): Promise<void> => {
       while (!this.#isOver) {
         try {
           await round()
         } catch (error) {
-          if (this.#isOver || !isTransient(error)) throw error
-          this.#warn(`${task}; retrying`, error)
+          if (this.#isOver || !isRetried(error)) throw error
+          this.#fail(task, kind, error)
           await this.#pause(RETRY_MS)
         }
       }
@@ -158,9 +255,15 @@ export class LinkRun {
     loop().catch(this.#end.reject)
   }
 
+  #fail(task: string, kind: ProblemKind | undefined, error: unknown): void {
+    if (kind !== undefined) this.problems.failed(kind, error)
+    if (kind === 'topic') this.problems.failed('config', error)
+    this.#warn(`${task}; retrying`, error)
+  }
+
   #warn(task: string, error: unknown): void {
     this.#quietLog.warn(`the link could not ${task}`, {
-      reason: error instanceof Error ? error.message : String(error),
+      reason: reasonOf(error),
     })
   }
 

@@ -1,6 +1,8 @@
-// Reads and changes the link state in the destination's metadata. Both functions retry within the request timeout, and throw LinkError,
+// Reads and changes the link state in the destination's metadata. The functions retry within the request timeout, and throw LinkError,
 // KafkaError or RequestError.
 
+import { assert } from '../base/assert.ts'
+import type { LinkReport } from '../base/link-report.ts'
 import { atController } from '../client/admin-topics.ts'
 import { KafkaError, throwIfError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
@@ -21,27 +23,43 @@ const UNUSED_FIELDS = {
 
 export type AskedChange = Pick<LinkChange, 'action' | 'name'> & Partial<LinkChange>
 
-/** Sorted by name; promoted topics are included. */
-export function describeLinks(
+export interface LinkStates {
+  /** Sorted by name; promoted topics are included. */
+  readonly topics: LinkedTopic[]
+  readonly reports: readonly LinkReport[]
+}
+
+export async function describeLinks(
+  destination: Cluster,
+  options: { readonly includePartitions?: boolean } = {},
+): Promise<LinkedTopic[]> {
+  return (await readLinkStates(destination, options)).topics
+}
+
+export function readLinkStates(
   destination: Cluster,
   { includePartitions = true } = {},
-): Promise<LinkedTopic[]> {
+): Promise<LinkStates> {
   return atController(destination, true, async (connection) => {
     if (connection.versionOf(messages.describeLinksApi) === undefined) {
       throw new LinkError(
         'the destination does not support cluster links: it must be a Chronik cluster whose nodes are all upgraded',
       )
     }
-    const { errorCode, topics } = await connection.request(messages.describeLinksApi, () => ({
-      includePartitions,
-    }))
+    const { errorCode, topics, reports } = await connection.request(
+      messages.describeLinksApi,
+      () => ({
+        includePartitions,
+      }),
+    )
     throwIfError(errorCode, 'linked topics')
-    return topics
+    const linked = topics
       .map((topic) => ({
         ...topic,
         partitions: new Map(topic.partitions.map((one) => [one.index, one])),
       }))
       .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    return { topics: linked, reports }
   })
 }
 
@@ -50,6 +68,10 @@ export async function alterLinks(
   destination: Cluster,
   changes: readonly AskedChange[],
 ): Promise<Map<string, KafkaError>> {
+  assert(
+    new Set(changes.map(({ name }) => name)).size === changes.length,
+    'two link changes name one topic',
+  )
   const refusals = new Map<string, KafkaError>()
   for (let pending of inRequests(changes)) {
     await atController(destination, true, async (connection) => {

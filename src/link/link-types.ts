@@ -1,6 +1,8 @@
 // What a link, a promotion and a failover are given, and what they report.
 
+import type { LinkProblem, SourceProblem } from '../base/link-report.ts'
 import type { TopicLink } from '../base/topic-link.ts'
+import { ClientError, KafkaError, RequestError } from '../client/client-error.ts'
 import type { Cluster, TopicInfo } from '../client/cluster.ts'
 import type { TopicPartition } from '../client/partition-offsets.ts'
 import type { Logger } from '../env/env.ts'
@@ -18,6 +20,8 @@ export interface TopicPlan {
   readonly replicationFactor: number
   /** All overrides. Others are removed, except those for which `isLocalConfig` holds. */
   readonly configs: Readonly<Record<string, string>>
+  /** Configs of the source that do not apply here, each with the reason. */
+  readonly dropped?: readonly string[]
 }
 
 export interface LinkOptions {
@@ -26,6 +30,8 @@ export interface LinkOptions {
   readonly log: Logger
   /** Topics that the source calls internal are never offered. */
   readonly includesTopic: (name: string) => boolean
+  /** Identifies `includesTopic`: equal for every run of the same command. */
+  readonly selection?: string
   readonly includesGroup: (groupId: string) => boolean
   /** False: the source's groups are not even listed. Default: true. */
   readonly copiesGroups?: boolean
@@ -48,6 +54,10 @@ export interface LinkProgress {
   /** The number of groups whose offsets are copied. */
   readonly groups: number
   readonly skippedGroups: ReadonlyMap<string, string>
+  /** Everything that is stale or left out, except stopped partitions. */
+  readonly problems: readonly LinkProblem[]
+  /** All topics are promoted, and nothing more is copied. */
+  readonly isComplete: boolean
 }
 
 export interface PromoteOptions extends LinkOptions {
@@ -85,6 +95,10 @@ export interface Promotion {
   readonly groups: number
   /** Groups whose offsets here are not the source's, with the reason. */
   readonly skippedGroups: ReadonlyMap<string, string>
+  /** What else differs from the source: after a failover, as the link last reported it. */
+  readonly problems: readonly SourceProblem[]
+  /** Topics that are not writable yet, with the reason. */
+  readonly unfinished: ReadonlyMap<string, string>
 }
 
 /** The operator has to act; the message says how. */
@@ -102,3 +116,18 @@ export class PromotionRefused extends LinkError {
     this.obstacles = obstacles
   }
 }
+
+/** Some topics are not writable yet. The others are promoted. */
+export class PromotionUnfinished extends LinkError {
+  override readonly name = 'PromotionUnfinished'
+  readonly result: Promotion
+
+  constructor(result: Promotion) {
+    super(`${result.unfinished.size} topic(s) are not writable yet: run the command again`)
+    this.result = result
+  }
+}
+
+/** Whether the error comes from a cluster or its configuration, and not from a defect. */
+export const isOperatingError = (error: unknown): error is Error =>
+  [LinkError, KafkaError, RequestError, ClientError].some((type) => error instanceof type)

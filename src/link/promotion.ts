@@ -1,10 +1,11 @@
 // The two ways in which linked topics become writable. Both can be repeated after any failure, and throw LinkError (such as
-// PromotionRefused), KafkaError or RequestError.
+// PromotionRefused and PromotionUnfinished), KafkaError or RequestError.
 
+import { problemsIn, summarize } from '../base/link-report.ts'
 import { LinkPhase } from '../base/topic-link.ts'
 import { retrying } from '../client/retrying.ts'
 import { readSourceTopics } from './copy/source-topics.ts'
-import { describeLinks } from './link-state.ts'
+import { readLinkStates, type LinkStates } from './link-state.ts'
 import {
   type FailoverOptions,
   type LinkedTopic,
@@ -13,6 +14,7 @@ import {
   type PromoteOptions,
   type Promotion,
   PromotionRefused,
+  PromotionUnfinished,
 } from './link-types.ts'
 import { Drain } from './switchover/drain.ts'
 import { releaseTopics } from './switchover/release.ts'
@@ -23,39 +25,55 @@ const NOTHING_COPIED = {
   skippedGroups: new Map<string, string>(),
   notLinked: [],
   late: [],
+  problems: [],
 }
 
 /** Makes the topics writable as they are, without the source. */
 export async function failover(options: FailoverOptions): Promise<Promotion> {
-  const links = await chosenLinks(options)
+  const { topics: links, reports } = await chosenLinks(options)
   const released = await releaseTopics(
     options.destination,
     links.filter(({ phase }) => phase !== LinkPhase.promoted),
   )
-  return { ...NOTHING_COPIED, ...released, alreadyPromoted: inPhase(links, LinkPhase.promoted) }
+  const sources = new Set(released.promoted.map(({ sourceClusterId }) => sourceClusterId))
+  return finished({
+    ...NOTHING_COPIED,
+    ...released,
+    alreadyPromoted: inPhase(links, LinkPhase.promoted),
+    problems: problemsIn(reports.filter(({ sourceClusterId }) => sources.has(sourceClusterId))),
+  })
 }
 
 /** Makes the topics writable once the source is quiet, and the destination has all of their records and group offsets. */
 export async function promote(options: PromoteOptions): Promise<Promotion> {
   const { source, destination } = options
-  const links = await chosenLinks(options)
+  const { topics: links } = await chosenLinks(options)
   const alreadyPromoted = inPhase(links, LinkPhase.promoted)
   // An interrupted run has checked these already.
   const resumed = await releaseTopics(destination, inPhase(links, LinkPhase.promoting))
   const linked = inPhase(links, LinkPhase.linked)
-  if (linked.length === 0) return { ...NOTHING_COPIED, ...resumed, alreadyPromoted }
-  const { clusterId, topics } = await retrying(source, { timeoutMs: source.requestTimeoutMs }, () =>
+  if (linked.length === 0) return finished({ ...NOTHING_COPIED, ...resumed, alreadyPromoted })
+  const listed = await retrying(source, { timeoutMs: source.requestTimeoutMs }, () =>
     readSourceTopics(options),
   )
-  refuseIfAny(linked.flatMap((link) => lastingObstacles(link, { clusterId, topics })))
+  refuseIfAny(linked.flatMap((link) => lastingObstacles(link, listed)))
   const drained = await drainAndRelease(options, linked)
   const names = new Set(links.map(({ name }) => name))
-  return {
-    ...{ ...drained, alreadyPromoted },
+  return finished({
+    ...drained,
+    alreadyPromoted,
+    unfinished: new Map([...resumed.unfinished, ...drained.unfinished]),
     promoted: [...resumed.promoted, ...drained.promoted],
     aborted: [...resumed.aborted, ...drained.aborted],
-    notLinked: [...topics.keys()].filter((name) => !names.has(name)).toSorted(),
-  }
+    notLinked: [...listed.topics.keys(), ...listed.unreadable.keys()]
+      .filter((name) => !names.has(name))
+      .toSorted(),
+  })
+}
+
+function finished(result: Promotion): Promotion {
+  if (result.unfinished.size > 0) throw new PromotionUnfinished(result)
+  return result
 }
 
 async function drainAndRelease(
@@ -70,6 +88,8 @@ async function drainAndRelease(
     await drain.copyUpTo(quiet)
     await options.beforeRelease?.()
     refuseIfAny(await changes())
+    const { sourceClusterId } = linked[0]!
+    const problems = summarize(drain.problems).map((one) => ({ sourceClusterId, ...one }))
     const released = await releaseTopics(options.destination, linked)
     // Only the source could fence its producers, and the link never writes to it.
     const late = await changes().catch((error: unknown) => {
@@ -80,19 +100,22 @@ async function drainAndRelease(
       )
       return []
     })
-    return { ...released, late, groups: drain.groups.copied, skippedGroups: drain.groups.skipped }
+    return {
+      ...released,
+      late,
+      problems,
+      groups: drain.groups.copied,
+      skippedGroups: drain.groups.skipped,
+    }
   } finally {
     await drain.close()
   }
 }
 
-async function chosenLinks({
-  destination,
-  includesTopic,
-}: FailoverOptions): Promise<LinkedTopic[]> {
-  const all = await describeLinks(destination)
+async function chosenLinks({ destination, includesTopic }: FailoverOptions): Promise<LinkStates> {
+  const { topics: all, reports } = await readLinkStates(destination)
   const chosen = all.filter(({ name }) => includesTopic(name))
-  if (chosen.length > 0) return chosen
+  if (chosen.length > 0) return { topics: chosen, reports }
   throw new LinkError(
     all.length === 0
       ? 'this cluster has no linked topics: run "chronik link start" first'

@@ -88,6 +88,16 @@ export function ruleProblem(rule: AccessRule): string | undefined {
   return principalProblem(principal)
 }
 
+const NAME_LENGTH_MAX = 1000
+
+/** Why it is too long to be added; undefined: it is not. */
+export function lengthProblem({ resourceName, principal, host }: AccessRule): string | undefined {
+  const isTooLong = [resourceName, principal, host].some(({ length }) => length > NAME_LENGTH_MAX)
+  return isTooLong
+    ? `The resource name, principal and host of an ACL may have at most ${NAME_LENGTH_MAX} characters each`
+    : undefined
+}
+
 /** Why nothing can be looked for with it; undefined: it can. */
 export function filterProblem(filter: AccessRuleFilter): string | undefined {
   const { resourceType, patternType, operation, permission } = filter

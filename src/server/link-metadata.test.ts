@@ -19,14 +19,15 @@ import { AclOperation, AclResource, CLUSTER_NAME } from '../security/rights.ts'
 import { Chronik } from './chronik.ts'
 import { readAcls, syncAcls } from '../link/metadata/acls.ts'
 import { syncQuotas } from '../link/metadata/quotas.ts'
-import type { LinkScope } from '../link/metadata/scope.ts'
+import type { LinkScope, SyncResult } from '../link/metadata/scope.ts'
 
 const closings: (() => unknown)[] = []
 let scope: LinkScope
 
-async function start(): Promise<Cluster> {
+async function start(config: Readonly<Record<string, string>> = {}): Promise<Cluster> {
   const node = await Chronik.start({
     config: {
+      ...config,
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
       'allow.everyone.if.no.acl.found': 'true',
     },
@@ -42,7 +43,7 @@ async function start(): Promise<Cluster> {
 before(async () => {
   scope = {
     source: await start(),
-    destination: await start(),
+    destination: await start({ 'chronik.quotas.max': '4' }),
     sourceClusterId: 'source',
     includesTopic: (name) => name !== 'excluded',
     includesGroup: () => true,
@@ -58,6 +59,8 @@ const acl = (resourceName: string, other: Partial<AccessRule> = {}): AccessRule 
   ...{ principal: 'User:alice', host: '*', operation: AclOperation.write },
   ...{ permission: Permission.allow, ...other },
 })
+const textOf = ({ problems }: SyncResult): string =>
+  problems.map(({ severity, name, message }) => `${severity} ${name}: ${message}`).join('\n')
 const aclsHere = async (): Promise<string> =>
   (await readAcls(scope.destination))!
     .map(({ resourceName }) => resourceName)
@@ -91,19 +94,33 @@ test('the link removes only its own ACLs, and none that promoted topics may need
   await addAccessRules(scope.source, acls)
   assert.equal((await syncAcls(scope, { ...ROUND, dryRun: true })).count, 5)
   assert.equal(await aclsHere(), 'both local')
-  assert.match((await syncAcls(scope, ROUND)).notes.join(), /fence" is not copied/)
+  const first = textOf(await syncAcls(scope, ROUND))
+  assert.match(first, /fence: not copied/)
+  assert.match(first, /local: it is only in this cluster/)
   await removeAccessRules(scope.source, acls)
   await syncAcls({ ...scope, sourceClusterId: 'another' }, ROUND)
   assert.equal(await aclsHere(), 'both denied group local moved plain')
-  assert.equal((await syncAcls(scope, { ...ROUND, promoted: ['moved'] })).notes.length, 2)
+  assert.equal(
+    textOf(await syncAcls(scope, { ...ROUND, promoted: ['moved'] })).match(/leaves that to you/g)
+      ?.length,
+    2,
+  )
   assert.equal(await aclsHere(), 'both group local moved')
   await addAccessRules(scope.destination, [acl('plain')])
   await syncAcls(scope, ROUND)
   assert.equal(await aclsHere(), 'both local plain')
   const foreign = [acl('plain', { ...deny, principal: 'Group:guests' })]
   await addAccessRules(scope.source, foreign)
-  await assert.rejects(syncAcls(scope, ROUND), /can't be enforced here/)
-  await removeAccessRules(scope.source, foreign)
+  const others = [acl('other'), acl('plain', { principal: 'User:bob' })]
+  await addAccessRules(scope.source, others)
+  const refused = await syncAcls(scope, ROUND)
+  assert.match(refused.refusal!, /can't be enforced here/)
+  assert.match(textOf(refused), /error .*bob.*plain: not followed/)
+  assert.equal(await aclsHere(), 'both local other plain')
+  await removeAccessRules(scope.source, [...foreign, ...others])
+  const overtaken = { ...ROUND, beforeChange: () => Promise.reject(new Error('promoted')) }
+  await assert.rejects(syncAcls(scope, overtaken), /promoted/)
+  assert.match(await aclsHere(), /other/)
 })
 
 test('ACLs that are left out never give more access than the source gives', async () => {
@@ -113,7 +130,7 @@ test('ACLs that are left out never give more access than the source gives', asyn
     ...[acl('ex', prefix), acl('excluded', deny)],
   ]
   await addAccessRules(scope.source, first)
-  assert.match((await syncAcls(scope, ROUND)).notes.join(), /closed" allows nobody/)
+  assert.match(textOf(await syncAcls(scope, ROUND)), /closed: it allows nobody/)
   assert.match(await aclsHere(), /closed closed ex excluded/)
   await addAccessRules(scope.source, [
     acl('pay-', { ...deny, ...prefix }),
@@ -134,8 +151,20 @@ test('quotas follow the source until an operator changes them, or a topic is pro
   await setQuota(scope.destination, 'c', 9)
   await syncQuotas(scope, { ...ROUND, promoted: ['moved'] })
   assert.deepEqual(await quotasHere(), { a: 1, b: 1, c: 9 })
-  assert.match((await syncQuotas(scope, ROUND)).notes.join(), /user c .* set to 9 here/)
+  assert.match(textOf(await syncQuotas(scope, ROUND)), /user c: .* set to 9 here/)
   assert.deepEqual(await quotasHere(), { a: 2, c: 9 })
+  await setQuota(scope.source, 'c', null)
+  for (const user of ['d', 'e', 'f']) await setQuota(scope.source, user, 1)
+  await setQuota(scope.source, 'a', 3)
+  for (const dryRun of [true, false]) {
+    assert.match(
+      textOf(await syncQuotas(scope, { ...ROUND, dryRun })),
+      /warning .* user c: it is only in this cluster.*\nerror .* user f: .*chronik.quotas.max/,
+    )
+  }
+  assert.deepEqual(await quotasHere(), { a: 3, c: 9, d: 1, e: 1 })
+  for (const user of ['d', 'e', 'f']) await setQuota(scope.source, user, null)
+  await syncQuotas(scope, ROUND)
 })
 
 test('ledger records of version 1 keep their meaning, and writing them needs Alter on the cluster', async () => {

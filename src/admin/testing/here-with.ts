@@ -34,7 +34,7 @@ export function hereWith(
     get reports(): ChaosReports {
       return assert.fail('the test asks for something that takes a disk')
     },
-    links: { names: () => [], status: () => undefined },
+    links: { names: () => [], status: () => undefined, problems: () => [] },
     scans: new Limiter(1),
   })
 }

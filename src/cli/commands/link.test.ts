@@ -76,7 +76,7 @@ test('check, start, verify, promote and failover, with ACLs and schemas', async 
   await run(promote, { answer: false, exit: 1 })
   assert.match(
     await run(`${promote} --yes`),
-    /Promoted 1 topic: orders[^]*deny write topic \*" is not copied/,
+    /Promoted 1 topic: orders[^]*deny write topic \*\): not copied/,
   )
   assert.match(await run(promote), /Already promoted: orders/)
   await run('produce orders', { input: ['new\n'] })
@@ -95,6 +95,24 @@ test('check, start, verify, promote and failover, with ACLs and schemas', async 
     /orders +3 +0 +equal\n[^]*logs-0: offsets 2 to 2 are only in the source/,
   )
   assert.match(await run(`link promote ${from}`), /logs-0: offsets 2 to 2/)
+  await source.run('topic create stray --partitions 1')
+  await source.run('schema register four - --type avro', { input: ['"float"'] })
+  assert.match(
+    await run(`link check ${all}`, { exit: 1 }),
+    /stray: every topic of this link is promoted/,
+  )
+  await run(`link start ${all} --topic stray --skip acls --json`, {
+    stopWhen: (line) => /"following"/.test(line),
+  })
+  assert.match(
+    await run('link status'),
+    /Problems:\n[^]*schemas.*\n[^]*Warnings:\n[^]*ACLs: not copied \(--skip acls\)/,
+  )
+  assert.match(
+    await (await fetch(`http://${http}/api/v1/links`)).text(),
+    /"kind":"schema","severity":"error"/,
+  )
+  assert.ok(node.metrics.sum('chronik_link_problems', { kind: 'schema', severity: 'error' }) > 0)
   const late = await source.run('consume logs --partition 0 --from 2 --json --until-end --quiet')
   await run('produce logs --json', { input: [late] })
   assert.equal(await run('consume logs --until-end --quiet'), 'a\nb\nc\n')

@@ -1,13 +1,15 @@
 // The link commands that change nothing: check, status and verify.
 
 import { Failure } from '../../base/failure.ts'
+import { currentProblems, unreportedSources } from '../../base/link-report.ts'
 import { type LinkState, linkStatusOf } from '../../base/link-status.ts'
+import { isLinked } from '../../base/topic-link.ts'
 import { LinkCheck, userWarnings } from '../../link/inspect/check.ts'
 import { verifyLink } from '../../link/inspect/verify.ts'
-import { describeLinks } from '../../link/link-state.ts'
+import { readLinkStates } from '../../link/link-state.ts'
 import { bytesText, plural } from '../amounts.ts'
 import { textTable } from '../text-table.ts'
-import { metadataParts, syncPart } from './metadata.ts'
+import { metadataParts, partFailure, syncPart } from './metadata.ts'
 import {
   copies,
   type LinkGiven,
@@ -19,7 +21,18 @@ import {
   withBothClusters,
   withDestination,
 } from './options.ts'
-import { lagText, print, problemsOf, remarksText, sumOf, topicsText } from './report.ts'
+import {
+  general,
+  itemized,
+  lagText,
+  print,
+  problemsOf,
+  remarksOf,
+  remarksText,
+  unreportedText,
+  sumOf,
+  topicsText,
+} from './report.ts'
 
 const NOUNS: readonly (readonly [LinkPart, string])[] = [
   ['groups', 'group'],
@@ -43,9 +56,15 @@ export function checkAction(world: LinkWorld, given: LinkGiven): Promise<void> {
     }
     for (const part of metadataParts(given)) {
       try {
-        const { count, notes } = await syncPart(world, given, scope, { part, dryRun: true })
+        const { count, problems, refusal } = await syncPart(world, given, scope, {
+          part,
+          dryRun: true,
+        })
         counts[part] = count
-        for (const note of notes) checker.warn(note)
+        if (part === 'acls' && refusal !== undefined)
+          checker.problem(partFailure(part, refusal).message)
+        for (const { message } of remarksOf(itemized(problems), 'error')) checker.problem(message)
+        for (const { message } of remarksOf(itemized(problems), 'warning')) checker.warn(message)
       } catch (error) {
         if (!(error instanceof Failure) || error.exitCode === 2) throw error
         checker.problem(error.message)
@@ -105,14 +124,17 @@ export function checkAction(world: LinkWorld, given: LinkGiven): Promise<void> {
 
 const ADVICE: Readonly<Partial<Record<LinkState, string>>> = {
   inactive:
-    'No link process copies the inactive topics, and their lag in records is the last one known. Run "chronik link start".',
+    'No link process copies the inactive topics, so their lag and problems are the last ones known. Run "chronik link start".',
   promoting: 'A promotion is running or was interrupted. If this state lasts, repeat that command.',
 }
 
 export function statusAction(world: LinkWorld, given: LinkGiven): Promise<void> {
   const includesTopic = topicFilter(given)
   return withDestination(world, given, async (destination) => {
-    const links = (await describeLinks(destination)).filter(({ name }) => includesTopic(name))
+    const { topics: all, reports } = await readLinkStates(destination)
+    const links = all.filter(({ name }) => includesTopic(name))
+    const problems = currentProblems(reports, all, world.env.clock.nowMs())
+    const unreported = unreportedSources(links.filter(isLinked), reports)
     const topics = links.map((link) => linkStatusOf(link, world.env.clock.nowMs()))
     const rows = topics.map(
       ({ topic, state, partitions, lagRecords, lagSeconds, sourceClusterId }) => [
@@ -120,16 +142,19 @@ export function statusAction(world: LinkWorld, given: LinkGiven): Promise<void> 
         ...[lagSeconds === null ? '-' : lagText(lagSeconds), sourceClusterId],
       ],
     )
-    await print(world, given, { topics }, [
+    await print(world, given, { topics, problems, unreportedSources: unreported }, [
       rows.length === 0
         ? 'No linked topics.'
         : textTable(
             ['topic', 'state', 'partitions', 'lag (records)', 'lag (time)', 'source'],
             rows,
           ),
-      remarksText('Problems', problemsOf(topics)),
+      remarksText('Problems', [...problemsOf(topics), ...remarksOf(problems, 'error')]),
+      remarksText('Warnings', [
+        ...remarksOf(problems, 'warning'),
+        ...unreported.map((id) => general(unreportedText(id))),
+      ]),
       ...new Set(topics.map(({ state }) => ADVICE[state] ?? '')),
-      'Source topics that could not be linked are not listed here; "chronik link check" names them.',
     ])
   })
 }

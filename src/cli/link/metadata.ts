@@ -1,19 +1,28 @@
 // The metadata that a link copies beside topics and group offsets: ACLs, quotas and schemas.
 
 import { Failure } from '../../base/failure.ts'
+import type { ProblemKind } from '../../base/link-report.ts'
 import { LinkPhase } from '../../base/topic-link.ts'
 import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
 import { ProduceError } from '../../client/produce-batch.ts'
-import { describeLinks } from '../../link/link-state.ts'
-import { LinkError } from '../../link/link-types.ts'
+import { LinkCompletion } from '../../link/link-completion.ts'
+import { describeLinks, readLinkStates } from '../../link/link-state.ts'
+import { type LinkedTopic, LinkError } from '../../link/link-types.ts'
 import { syncAcls } from '../../link/metadata/acls.ts'
 import { syncQuotas } from '../../link/metadata/quotas.ts'
-import type { LinkScope, SyncResult } from '../../link/metadata/scope.ts'
+import type { LinkScope, SyncOptions, SyncResult } from '../../link/metadata/scope.ts'
 import { BadBatchError } from '../../records/read.ts'
 import { copies, type LinkGiven, type LinkWorld, type LinkPart } from './options.ts'
 import { releaseRegistry, syncSchemas } from './schemas.ts'
 
 export type SyncedPart = Exclude<LinkPart, 'groups'>
+
+export const KIND_OF_PART: Readonly<Record<LinkPart, ProblemKind>> = {
+  groups: 'group',
+  acls: 'acl',
+  quotas: 'quota',
+  schemas: 'schema',
+}
 
 export function metadataParts(given: LinkGiven): SyncedPart[] {
   const schemas = given.fromRegistry === undefined ? [] : (['schemas'] as const)
@@ -35,40 +44,75 @@ export async function topicPhases({
   destination,
   sourceClusterId,
 }: Pick<LinkScope, 'destination' | 'sourceClusterId'>) {
-  const links = await describeLinks(destination, { includePartitions: false })
+  return phasesOf(await describeLinks(destination, { includePartitions: false }), sourceClusterId)
+}
+
+function phasesOf(links: readonly LinkedTopic[], sourceClusterId: string) {
   const own = links.filter((link) => link.sourceClusterId === sourceClusterId)
   const linked = own.filter(({ phase }) => phase === LinkPhase.linked).map(({ name }) => name)
   const promoted = own.filter(({ phase }) => phase !== LinkPhase.linked).map(({ name }) => name)
   return { linked, promoted, isFinished: linked.length === 0 && promoted.length > 0 }
 }
 
-/** Copies one part once. Whatever the operator can fix is thrown as a Failure. */
+interface PartOptions extends Pick<SyncOptions, 'namesPending'> {
+  readonly part: SyncedPart
+  readonly dryRun?: boolean
+  /** Of a running link. */
+  readonly completion?: LinkCompletion
+}
+
+const NOTHING: SyncResult = { count: 0, problems: [] }
+
+/** Topics were promoted while a round was reading the clusters. */
+class Overtaken extends Error {}
+
+/** Copies one part once, unless the link is complete. Whatever the operator can fix is thrown as a Failure. */
 export async function syncPart(
   world: LinkWorld,
   given: LinkGiven,
   scope: LinkScope,
-  { part, dryRun = false }: { readonly part: SyncedPart; readonly dryRun?: boolean },
+  options: PartOptions,
 ): Promise<SyncResult> {
+  const {
+    part,
+    dryRun = false,
+    namesPending = false,
+    completion = new LinkCompletion(scope),
+  } = options
+  const { destination, sourceClusterId } = scope
   try {
-    const { promoted, isFinished } = await topicPhases(scope)
-    if (part === 'acls') return await syncAcls(scope, { promoted, dryRun })
-    if (part === 'quotas') return await syncQuotas(scope, { promoted, dryRun })
-    if (isFinished) return { count: 0, notes: [] }
+    if (completion.isComplete) return NOTHING
+    const states = await readLinkStates(destination, { includePartitions: false })
+    if (completion.note(states, sourceClusterId)) return NOTHING
+    const { promoted, isFinished } = phasesOf(states.topics, sourceClusterId)
+    let hasChanged = false
+    // A source that was down may respond after a failover.
+    const beforeChange = async (): Promise<void> => {
+      if ((await topicPhases(scope)).promoted.length !== promoted.length) throw new Overtaken()
+      hasChanged = true
+    }
+    const round = { promoted, dryRun, namesPending, beforeChange }
+    if (part === 'acls') return await syncAcls(scope, round)
+    if (part === 'quotas') return await syncQuotas(scope, round)
     try {
-      return await syncSchemas(world, given, scope, dryRun)
+      return await syncSchemas(world, given, scope, { ...round, dryRun: dryRun || isFinished })
     } finally {
       // A promotion may have ended IMPORT mode just before this round entered it again.
-      if (!dryRun && (await topicPhases(scope)).isFinished)
+      if (hasChanged && (await topicPhases(scope)).isFinished)
         await releaseRegistry(world, given, scope)
     }
   } catch (error) {
+    if (error instanceof Overtaken) return syncPart(world, given, scope, { ...options, completion })
     if (error instanceof Failure && error.exitCode === 2) throw error
     if (!(error instanceof Error) || !OPERATING_ERRORS.some((type) => error instanceof type))
       throw error
-    const name = part === 'acls' ? 'ACLs' : part
-    throw new Failure(
-      `${name} can't be copied (--skip ${part} leaves them out): ${error.message}`,
-      { cause: error },
-    )
+    throw partFailure(part, error.message, error)
   }
+}
+
+export function partFailure(part: SyncedPart, reason: string, cause?: unknown): Failure {
+  const name = part === 'acls' ? 'ACLs' : part
+  return new Failure(`${name} can't be copied (--skip ${part} leaves them out): ${reason}`, {
+    cause,
+  })
 }

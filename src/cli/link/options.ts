@@ -8,11 +8,13 @@ import { LINK_LEDGER_TOPIC } from '../../base/link-status.ts'
 import { listTopics } from '../../client/admin-topics.ts'
 import { RequestError } from '../../client/client-error.ts'
 import { Cluster } from '../../client/cluster.ts'
+import { retrying } from '../../client/retrying.ts'
 import { LinkError } from '../../link/link-types.ts'
 import type { LinkScope } from '../../link/metadata/scope.ts'
 import { fetch } from '../../protocol/messages/fetch.ts'
 import { describeCluster } from '../../protocol/messages/describe-cluster.ts'
 import { describeLinksApi } from '../../protocol/messages/link.ts'
+import { sha256Text } from '../../security/sha256.ts'
 import { type AdminAccess, withHttp } from '../admin-client.ts'
 import type { BackupWorld } from '../backup-options.ts'
 import {
@@ -98,6 +100,16 @@ function addParts(text: string, before: readonly LinkPart[] = []): LinkPart[] {
 export function topicFilter({ topic = ['*'], exclude = [] }: LinkGiven): (name: string) => boolean {
   const [included, excluded] = [patternOf(topic, '--topic'), patternOf(exclude, '--exclude')]
   return (name) => name !== LINK_LEDGER_TOPIC && included.test(name) && !excluded.test(name)
+}
+
+/** Equal for the same patterns in any order. */
+function selectionOf({ topic = ['*'], exclude = [] }: LinkGiven): string {
+  const sorted = (texts: readonly string[]): string[] =>
+    texts
+      .flatMap((text) => text.split(','))
+      .map((text) => text.trim())
+      .toSorted()
+  return sha256Text(JSON.stringify([sorted(topic), sorted(exclude)]))
 }
 
 /** A message for each pattern of the option that matches no topic of the source. */
@@ -194,7 +206,7 @@ export async function withBothClusters<T>(
       throw sourceFailure(error, bootstrap.map(hostPort).join(', '), config)
     })
     return await withDestination(world, given, async (destination) => {
-      if ((await destination.refresh([])).clusterId === sourceClusterId) {
+      if ((await clusterIdOf(destination)) === sourceClusterId) {
         throw usage(
           '--from and --bootstrap lead to the same cluster; --bootstrap names the Chronik cluster that receives the copy',
         )
@@ -207,18 +219,32 @@ export async function withBothClusters<T>(
         )
       }
       const includesGroup = (): boolean => copies(given, 'groups')
-      return action({ source, destination, sourceClusterId, includesTopic, includesGroup })
+      return action({
+        source,
+        destination,
+        sourceClusterId,
+        includesTopic,
+        includesGroup,
+        selection: selectionOf(given),
+      })
     })
   } finally {
     source.close()
   }
 }
 
+/** Fails at once if the cluster is down, and otherwise outlasts a node's restart. */
+async function clusterIdOf(cluster: Cluster): Promise<string | null> {
+  await cluster.anyConnection()
+  const limits = { timeoutMs: cluster.requestTimeoutMs }
+  return (await retrying(cluster, limits, () => cluster.refresh([]))).clusterId
+}
+
 const FETCH_VERSION_MIN = 12
 
 async function identify(source: Cluster): Promise<string> {
   const connection = await source.anyConnection()
-  const { clusterId } = await source.refresh([])
+  const clusterId = await clusterIdOf(source)
   const isRecent =
     (connection.versionOf(fetch) ?? 0) >= FETCH_VERSION_MIN &&
     connection.versionOf(describeCluster) !== undefined

@@ -1,5 +1,6 @@
 // What a running link tells the person who watches it.
 
+import { KIND_TITLES } from '../../base/link-report.ts'
 import { linkStatusOf } from '../../base/link-status.ts'
 import type { LinkProgress } from '../../link/link-types.ts'
 import { bytesText, plural, timeLeftText } from '../amounts.ts'
@@ -26,6 +27,14 @@ function summaryOf(progress: LinkProgress, nowMs: number) {
       : running.reduce((most, { lagSeconds }) => Math.max(most, lagSeconds ?? 0), 0),
     stoppedTopics: topics.length - running.length,
     skippedTopics: progress.skippedTopics.size,
+    /** The kinds of metadata of which something is missing or stale. */
+    incomplete: [
+      ...new Set(
+        progress.problems.flatMap(({ kind, severity }) =>
+          severity === 'error' && kind !== 'topic' ? kind : [],
+        ),
+      ),
+    ],
   }
 }
 
@@ -64,6 +73,7 @@ export class LinkProgressReport {
       summary.promotedTopics,
       summary.stoppedTopics,
       summary.skippedTopics,
+      ...summary.incomplete,
     ].join()
     const dueMs =
       this.#lastLine.atMs + (summary.state === 'copying' ? LINE_MS.copying : LINE_MS.otherwise)
@@ -83,6 +93,7 @@ function textOf(summary: Summary, bytesPerSecond: number, gain: number): string 
     skipped: skippedTopics,
   })
     .map(([word, count]) => (count === 0 ? '' : `; ${plural(count, 'topic')} ${word}`))
+    .concat(summary.incomplete.map((kind) => `; ${KIND_TITLES[kind]} incomplete`))
     .join('')
   if (state === 'idle') return `no topic to copy${others}`
   const records = plural(lagRecords, 'record')

@@ -1,5 +1,7 @@
 // How the link commands print their results.
 
+import { Level } from '../../base/format-level.ts'
+import { KIND_TITLES, type LinkProblem, type ReportedProblem } from '../../base/link-report.ts'
 import type { LinkStatus } from '../../base/link-status.ts'
 import { visibleText } from '../../base/visible-text.ts'
 import { plural, timeLeftText } from '../amounts.ts'
@@ -51,6 +53,34 @@ export function remarksText(title: string, remarks: readonly TopicRemark[]): str
 
 export const general = (message: string): TopicRemark => ({ topic: null, message })
 
+function problemText({ kind, message, names, count }: ReportedProblem): string {
+  const more = count > names.length ? ` and ${count - names.length} more` : ''
+  const items =
+    count === 0 ? '' : ` (${names.join(kind === 'acl' || kind === 'quota' ? '; ' : ', ')}${more})`
+  return `${KIND_TITLES[kind] ?? kind}${items}: ${message}`
+}
+
+export const remarksOf = (
+  problems: readonly ReportedProblem[],
+  severity: 'error' | 'warning',
+): TopicRemark[] =>
+  problems
+    .filter((one) => (one.severity === 'error') === (severity === 'error'))
+    .map((one) => general(problemText(one)))
+
+/** For problems that are in memory, where none has to be left out. */
+export function itemized(problems: readonly LinkProblem[]): ReportedProblem[] {
+  const groups = Map.groupBy(
+    problems,
+    ({ kind, severity, message }) => `${kind} ${severity} ${message}`,
+  )
+  return Array.from(groups.values(), (same) => {
+    const { kind, severity, message } = same[0]!
+    const names = same.flatMap(({ name }) => name ?? [])
+    return { kind, severity, message, names, count: names.length }
+  })
+}
+
 export const problemsOf = (topics: readonly LinkStatus[]): TopicRemark[] =>
   topics.flatMap(({ topic, problems }) => problems.map((problem) => ({ topic, ...problem })))
 
@@ -65,3 +95,7 @@ export const topicsText = (topics: readonly { readonly partitions: number }[]): 
     sumOf(topics, ({ partitions }) => partitions),
     'partition',
   )}`
+
+export const unreportedText = (sourceClusterId: string): string =>
+  `it is not known whether the topics, group offsets and metadata of cluster ${sourceClusterId} are complete: ` +
+  `its link has not reported yet, or this cluster or the link is not upgraded to feature level ${Level.LINK_REPORTS}`

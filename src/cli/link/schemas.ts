@@ -2,9 +2,11 @@
 // id which the source may still assign. The ledger records that, so that a promotion or a failover knows to end it.
 
 import { Failure, usage } from '../../base/failure.ts'
+import type { LinkProblem, Severity } from '../../base/link-report.ts'
 import { Ledger } from '../../link/metadata/ledger.ts'
-import type { LinkScope, SyncResult } from '../../link/metadata/scope.ts'
+import type { LinkScope, SyncOptions, SyncResult } from '../../link/metadata/scope.ts'
 import { AdminClient } from '../admin-client.ts'
+import { plural } from '../amounts.ts'
 import { JAVA_TLS_PROPERTIES, STORE_PROPERTIES, tlsFrom, withoutSecret } from '../client-tls.ts'
 import { importRegistry } from '../schema/import-registry.ts'
 import { RegistryClient } from '../schema/registry-client.ts'
@@ -13,6 +15,10 @@ import { type LinkGiven, type LinkWorld, REGISTRY_LOGIN_HINT, sourceConfigOf } f
 type Scope = Pick<LinkScope, 'destination' | 'sourceClusterId'>
 
 const IMPORT_MODE = 'import mode'
+/** In the ledger: a promotion or a failover has ended IMPORT mode. */
+const RELEASED = 'released'
+const NOT_FOLLOWED =
+  'the registry here has accepted schemas since a promotion, so the link does not lock it again; use "chronik schema import"'
 const USER_INFO = 'basic.auth.user.info'
 const SECURITY_PROPERTY =
   /^(schema\.registry\.(ssl|proxy)|(schema\.registry\.)?(basic|bearer)\.auth)\./
@@ -81,19 +87,38 @@ export async function syncSchemas(
   world: LinkWorld,
   given: LinkGiven,
   scope: Scope,
-  dryRun: boolean,
+  { promoted, dryRun, beforeChange }: SyncOptions,
 ): Promise<SyncResult> {
   const registries = {
     source: await sourceRegistry(world, given),
     target: await ownRegistry(world, given, scope),
   }
-  const { imported, alreadyPresent } = await importRegistry(registries, {
-    ...{ contextPrefix: '', dryRun, keepImportMode: true, onProgress: () => undefined },
-    conflictAdvice:
-      'Keep using the source\'s registry, or copy it with "chronik schema import --context NAME".',
-    beforeChange: async () => (await Ledger.read(scope, 'registry')).add([IMPORT_MODE]),
+  const ledger = await Ledger.read(scope, 'registry')
+  const isReleased = promoted.length > 0 && ledger.has(RELEASED)
+  const problems: LinkProblem[] = []
+  const note = (severity: Severity, name: string | null, message: string): void =>
+    void problems.push({ kind: 'schema', severity, name, message })
+  const { imported, alreadyPresent, notCopied } = await importRegistry(registries, {
+    contextPrefix: '',
+    dryRun: dryRun || isReleased,
+    keepImportMode: true,
+    onProgress: () => undefined,
+    onSkipped: (subject, reason) => note('error', subject === '' ? null : subject, reason),
+    beforeChange: async () => {
+      await beforeChange?.()
+      await ledger.add([IMPORT_MODE])
+      await ledger.keepOnly([IMPORT_MODE])
+    },
   })
-  return { count: imported + alreadyPresent, notes: [] }
+  if (isReleased && imported > 0)
+    note('error', null, `${plural(imported, 'version')} not copied: ${NOT_FOLLOWED}`)
+  const errors = problems.map(({ message }) => message)
+  for (const line of notCopied) note('warning', null, line)
+  return {
+    count: alreadyPresent + (isReleased ? 0 : imported),
+    problems,
+    refusal: errors.length === 0 ? undefined : errors.join('; '),
+  }
 }
 
 export const holdsRegistry = async (scope: Scope): Promise<boolean> =>
@@ -116,5 +141,7 @@ export async function releaseRegistry(
       { cause: error },
     )
   }
-  await (await Ledger.read(scope, 'registry')).keepOnly([])
+  const ledger = await Ledger.read(scope, 'registry')
+  await ledger.add([RELEASED])
+  await ledger.keepOnly([RELEASED])
 }

@@ -3,18 +3,17 @@
 import { Waiting } from '../../backup/waiting.ts'
 import { Failure } from '../../base/failure.ts'
 import { Metrics } from '../../base/metrics/registry.ts'
-import type { Logger } from '../../env/env.ts'
 import { createLogger } from '../../env/node/logger.ts'
 import { findLeftBehind } from '../../link/inspect/left-behind.ts'
 import { declareLinkMetrics } from '../../link/link-metrics.ts'
 import { LinkRun } from '../../link/link-run.ts'
 import type { LinkOptions } from '../../link/link-types.ts'
-import type { LinkScope } from '../../link/metadata/scope.ts'
+import type { LinkScope, SyncResult } from '../../link/metadata/scope.ts'
 import { TopicPlanner } from '../../link/metadata/topic-planner.ts'
 import { bytesText, plural } from '../amounts.ts'
 import { serveMetrics } from '../metrics-listener.ts'
 import { parseRate } from '../scaling/moving.ts'
-import { type SyncedPart, metadataParts, syncPart } from './metadata.ts'
+import { KIND_OF_PART, metadataParts, partFailure, type SyncedPart, syncPart } from './metadata.ts'
 import {
   copies,
   type LinkGiven,
@@ -34,17 +33,6 @@ const METADATA_INTERVAL_MS = 5_000
 const PAUSE_FACTOR = 4
 const PAUSE_MS_MAX = 60_000
 
-/** Logs each warning about a subject once, for as long as it holds. */
-function warningsTo(log: Logger): (subject: string, warnings: readonly string[]) => void {
-  const logged = new Map<string, ReadonlySet<string>>()
-  return (subject, warnings) => {
-    for (const warning of warnings)
-      if (logged.get(subject)?.has(warning) !== true) log.warn(warning)
-    if (warnings.length === 0) logged.delete(subject)
-    else logged.set(subject, new Set(warnings))
-  }
-}
-
 export function linkOptionsOf(world: LinkWorld, given: LinkGiven, scope: LinkScope): LinkOptions {
   const write = (line: string): void => {
     world.progress?.('')
@@ -52,20 +40,11 @@ export function linkOptionsOf(world: LinkWorld, given: LinkGiven, scope: LinkSco
   }
   const log = createLogger({ json: given.json === true, write })
   const planner = new TopicPlanner(scope)
-  const warn = warningsTo(log)
   return {
-    ...{ ...scope, log, copiesGroups: copies(given, 'groups') },
-    planTopics: async (topics) => {
-      const plans = await planner.plan(topics)
-      for (const [topic, plan] of plans) {
-        if (typeof plan !== 'string')
-          warn(
-            topic,
-            plan.dropped.map((config) => `topic ${topic}: not copied: ${config}`),
-          )
-      }
-      return plans
-    },
+    ...scope,
+    log,
+    copiesGroups: copies(given, 'groups'),
+    planTopics: (topics) => planner.plan(topics),
   }
 }
 
@@ -77,27 +56,48 @@ export function startAction(world: LinkWorld, given: StartGiven): Promise<void> 
     for (const { topic, message } of (await findLeftBehind(scope)).shadowed)
       options.log.warn(message, { topic })
     const link = new LinkRun({ ...options, bytesPerSecondMax })
-    const warn = warningsTo(options.log)
-    const failing = new Map<SyncedPart, boolean>()
-    const sync = async (part: SyncedPart): Promise<void> => {
-      warn(part, (await syncPart(world, given, scope, { part })).notes)
-      failing.set(part, false)
+    const parts = metadataParts(given)
+    const { clock } = world.env
+    const sync = async (part: SyncedPart): Promise<SyncResult> => {
+      const startMs = clock.monotonicMs()
+      const result = await syncPart(world, given, scope, { part, completion: link.completion })
+      link.problems.copied(KIND_OF_PART[part], result.problems, startMs)
+      return result
     }
+    for (const part of given.skip ?? []) link.problems.skipped(KIND_OF_PART[part], `--skip ${part}`)
+    const followed = copies(given, 'groups') ? [...parts, 'groups' as const] : parts
     const metrics = new Metrics()
-    declareLinkMetrics(metrics, () => link.progress, failing)
+    declareLinkMetrics(
+      metrics,
+      () => link.progress,
+      () =>
+        followed.map((part) => [
+          part,
+          !link.completion.isComplete && link.problems.isFailing(KIND_OF_PART[part]),
+        ]),
+    )
     const listener = await serveMetrics(world, given, metrics)
     const loops = new Loops(world, link)
     try {
       // Before any record, so that no copy is readable without its ACLs.
-      for (const part of metadataParts(given)) await sync(part)
-      for (const part of metadataParts(given)) {
-        loops.every(METADATA_INTERVAL_MS, () =>
-          sync(part).catch((error: unknown) => {
+      for (const part of parts) {
+        const { refusal } = await sync(part)
+        if (part === 'acls' && refusal !== undefined) throw partFailure(part, refusal)
+      }
+      for (const part of parts) {
+        let logged: string | undefined
+        loops.every(METADATA_INTERVAL_MS, async () => {
+          try {
+            await sync(part)
+            logged = undefined
+          } catch (error) {
             if (!(error instanceof Failure)) throw error
-            failing.set(part, true)
-            if (!loops.isOver) warn(part, [`${error.message}; retrying`])
-          }),
-        )
+            link.problems.failed(KIND_OF_PART[part], error.cause ?? error)
+            if (!loops.isOver && error.message !== logged)
+              options.log.warn(`${error.message}; retrying`)
+            logged = error.message
+          }
+        })
       }
       const report = new LinkProgressReport(world, given)
       loops.every(PROGRESS_INTERVAL_MS, () => report.show(link.progress))

@@ -3,7 +3,15 @@
 import type { Command } from 'commander'
 import { Failure, usage } from '../../base/failure.ts'
 import { positive } from '../../base/given-values.ts'
+import {
+  isLive,
+  type LinkProblem,
+  type LinkReport,
+  problemsIn,
+  unreportedSources,
+} from '../../base/link-report.ts'
 import { linkStatusOf } from '../../base/link-status.ts'
+import { visibleText } from '../../base/visible-text.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { STOPPED_ADVICE } from '../../link/copy/partition-copy.ts'
 import { userWarnings } from '../../link/inspect/check.ts'
@@ -13,6 +21,7 @@ import {
   type Obstacle,
   type Promotion,
   PromotionRefused,
+  PromotionUnfinished,
 } from '../../link/link-types.ts'
 import { Ledger } from '../../link/metadata/ledger.ts'
 import type { LinkScope } from '../../link/metadata/scope.ts'
@@ -20,7 +29,7 @@ import { failover, promote } from '../../link/promotion.ts'
 import { plural } from '../amounts.ts'
 import { secondsText } from '../backup-copy.ts'
 import { confirm } from '../confirm.ts'
-import { type SyncedPart, metadataParts, syncPart, topicPhases } from './metadata.ts'
+import { type SyncedPart, metadataParts, partFailure, syncPart, topicPhases } from './metadata.ts'
 import {
   copies,
   type LinkGiven,
@@ -32,6 +41,9 @@ import {
 } from './options.ts'
 import {
   general,
+  itemized,
+  remarksOf,
+  unreportedText,
   namesText,
   print,
   problemsOf,
@@ -41,7 +53,7 @@ import {
 } from './report.ts'
 import { holdsRegistry, releaseRegistry } from './schemas.ts'
 import { linkOptionsOf } from './start.ts'
-import { describeLinks } from '../../link/link-state.ts'
+import { readLinkStates } from '../../link/link-state.ts'
 import { isLinked, knownLagOf, LinkPhase } from '../../base/topic-link.ts'
 
 export interface SwitchGiven extends LinkGiven {
@@ -83,33 +95,36 @@ export function promoteAction(
     const { notLinked, shadowed, late } = await findLeftBehind(scope)
     if (chosen.length > 0 && shadowed.length > 0)
       await refuse(world, given, new PromotionRefused(shadowed))
+    const chosenNames = new Set(chosen)
+    const chosenScope = { ...scope, includesTopic: (name: string) => chosenNames.has(name) }
+    const notes = chosen.length === 0 ? [] : (await userWarnings(scope)).map(general)
     if (given.yes !== true && chosen.length > 0) {
       if (notLinked.length > 0) world.say(`warning: never linked: ${namesText(notLinked)}`)
+      const expected = await copyMetadata(world, given, chosenScope, { parts, dryRun: true })
+      for (const { message } of [...notes, ...expected])
+        world.say(`warning: ${visibleText(message)}`)
       await confirm(world, {
         question: `Stop copying ${namesText(chosen)}, and accept writes here?`,
         command,
         nothing: NOTHING,
       })
     }
-    const notes = chosen.length === 0 ? [] : await userWarnings(scope)
-    const chosenNames = new Set(chosen)
-    const chosenScope = { ...scope, includesTopic: (name: string) => chosenNames.has(name) }
     if (chosen.length > 0)
       world.say('waiting until the source is quiet and copied; if interrupted, repeat this command')
     const result = await promote({
       ...{ ...linkOptionsOf(world, given, scope), quietMs, timeoutMs },
       beforeRelease: async () => {
-        for (const part of parts)
-          notes.push(...(await syncPart(world, given, chosenScope, { part })).notes)
+        notes.push(...(await copyMetadata(world, given, chosenScope, { parts, dryRun: false })))
       },
       onWaiting: ([first]) =>
         world.progress?.(first === undefined ? '' : `waiting for ${first.topic}: ${first.message}`),
     })
       .finally(() => world.progress?.(''))
+      .catch(unlessUnfinished)
       .catch((error: unknown) => refuse(world, given, error))
     await finish(world, given, scope.destination, {
       result: { ...result, notLinked: [...new Set([...notLinked, ...result.notLinked])] },
-      notes: notes.map(general),
+      notes,
       missing: [...late, ...result.late],
     })
     if (result.late.length > 0) {
@@ -118,6 +133,39 @@ export function promoteAction(
       )
     }
   })
+}
+
+/** `finish` reports what was done before it fails. */
+function unlessUnfinished(error: unknown): Promotion {
+  if (error instanceof PromotionUnfinished) return error.result
+  throw error
+}
+
+/** Copies `parts`, only compares the other kinds of metadata, and returns what differs from the source. */
+async function copyMetadata(
+  world: LinkWorld,
+  given: LinkGiven,
+  scope: LinkScope,
+  { parts, dryRun }: { readonly parts: readonly SyncedPart[]; readonly dryRun: boolean },
+): Promise<TopicRemark[]> {
+  const found: LinkProblem[] = []
+  const remarks = (given.skip ?? []).map((part) =>
+    general(`${part} were not copied (--skip ${part})`),
+  )
+  for (const part of metadataParts(given)) {
+    const isCopied = parts.includes(part)
+    try {
+      const round = { part, dryRun: dryRun || !isCopied, namesPending: !isCopied }
+      const { problems, refusal } = await syncPart(world, given, scope, round)
+      if (isCopied && refusal !== undefined) throw partFailure(part, refusal)
+      found.push(...problems)
+    } catch (error) {
+      if (isCopied || !(error instanceof Failure)) throw error
+      remarks.push(general(error.message))
+    }
+  }
+  const all = itemized(found)
+  return [...remarksOf(all, 'error'), ...remarksOf(all, 'warning'), ...remarks]
 }
 
 /** A promotion completes what the link has been copying, also where its --skip is not repeated. */
@@ -162,27 +210,57 @@ export function failoverAction(
 ): Promise<void> {
   const includesTopic = topicFilter(given)
   return withDestination(world, given, async (destination) => {
-    const chosen = (await describeLinks(destination)).filter(
-      (link) => isLinked(link) && includesTopic(link.name),
-    )
+    const { topics, reports } = await readLinkStates(destination)
+    const chosen = topics.filter((link) => isLinked(link) && includesTopic(link.name))
+    const unknown = unknownMetadata(chosen, reports, world.env.clock.nowMs())
     if (given.yes !== true && chosen.length > 0) {
-      world.say(remarksText('May be missing here', chosen.map(possiblyMissing)))
+      const sources = new Set(chosen.map(({ sourceClusterId }) => sourceClusterId))
+      const problems = problemsIn(
+        reports.filter(({ sourceClusterId }) => sources.has(sourceClusterId)),
+      )
+      const stopped = problemsOf(chosen.map((link) => linkStatusOf(link, world.env.clock.nowMs())))
+      const missing = [
+        ...chosen.map(possiblyMissing),
+        ...stopped.map(withoutAdvice),
+        ...remarksOf(problems, 'error'),
+        ...unknown,
+      ]
+      world.say(remarksText('May be missing here', missing))
       await confirm(world, {
         question: `Stop copying ${plural(chosen.length, 'topic')}, and accept writes here?`,
         command,
         nothing: NOTHING,
       })
     }
-    const result = await failover({ destination, includesTopic })
+    const result = await failover({ destination, includesTopic }).catch(unlessUnfinished)
     const caution =
       'consumers may repeat records, and transactions may be incomplete; keep clients away from the source'
     const notes = result.promoted.length === 0 ? [] : [general(caution)]
     await finish(world, given, destination, {
       result,
       notes,
-      missing: result.promoted.map(possiblyMissing),
+      missing: [...result.promoted.map(possiblyMissing), ...unknown],
     })
   })
+}
+
+/** For the sources whose link is not reporting. */
+function unknownMetadata(
+  links: readonly LinkedTopic[],
+  reports: readonly LinkReport[],
+  nowMs: number,
+): TopicRemark[] {
+  const sources = new Set(links.map(({ sourceClusterId }) => sourceClusterId))
+  const ended = reports.filter(
+    (report) => sources.has(report.sourceClusterId) && !isLive(report, nowMs),
+  )
+  return [
+    ...unreportedSources(links, reports).map(unreportedText),
+    ...ended.map(
+      ({ reportedAtMs }) =>
+        `topics, group offsets and metadata that changed after the link last reported, at ${secondsText(reportedAtMs)}`,
+    ),
+  ].map(general)
 }
 
 function possiblyMissing({ name: topic, caughtUpAtMs, partitions }: LinkedTopic): TopicRemark {
@@ -205,9 +283,11 @@ async function finish(
   world: LinkWorld,
   given: LinkGiven,
   destination: Cluster,
-  { result, notes, missing }: Outcome,
+  { result, notes, ...outcome }: Outcome,
 ): Promise<void> {
-  const { groups } = result
+  const { groups, problems } = result
+  const missing = [...outcome.missing, ...remarksOf(problems, 'error')]
+  const unfinished = Array.from(result.unfinished, ([topic, message]) => ({ topic, message }))
   // As they were just before, with the reasons of stopped partitions.
   const statuses = result.promoted.map((link) =>
     linkStatusOf({ ...link, phase: LinkPhase.promoting }, world.env.clock.nowMs()),
@@ -225,18 +305,28 @@ async function finish(
     ...Array.from(result.skippedGroups, ([group, why]) =>
       general(`the offsets of group ${group} were not copied: ${why}`),
     ),
+    ...remarksOf(problems, 'warning'),
     ...notes,
   ]
   const offsets = groups === 0 ? '' : ` with the offsets of ${plural(groups, 'group')}`
-  await print(world, given, { promoted, alreadyPromoted, groups, missing, warnings }, [
-    promoted.length === 0
-      ? ''
-      : `Promoted ${plural(promoted.length, 'topic')}${offsets}: ${namesText(promoted)}.\n` +
-        "Restart their clients with this cluster's address.",
-    alreadyPromoted.length === 0 ? '' : `Already promoted: ${namesText(alreadyPromoted)}.`,
-    remarksText('May be missing here', missing),
-    remarksText('Warnings', warnings),
-  ])
+  await print(
+    world,
+    given,
+    { promoted, alreadyPromoted, groups, missing, warnings, problems, unfinished },
+    [
+      promoted.length === 0
+        ? ''
+        : `Promoted ${plural(promoted.length, 'topic')}${offsets}: ${namesText(promoted)}.\n` +
+          "Restart their clients with this cluster's address.",
+      alreadyPromoted.length === 0 ? '' : `Already promoted: ${namesText(alreadyPromoted)}.`,
+      remarksText('May be missing here', missing),
+      remarksText('Warnings', warnings),
+    ],
+  )
+  if (unfinished.length > 0)
+    throw new Failure(
+      `${remarksText('these topics are not writable yet', unfinished)}\nFix the cause, and run the command again.`,
+    )
   for (const sourceClusterId of new Set(
     [...result.promoted, ...result.alreadyPromoted].map((link) => link.sourceClusterId),
   )) {

@@ -1,5 +1,7 @@
 // The state of a topic's cluster link. Partitions that a record leaves out keep their state.
 
+import { assert } from '../../base/assert.ts'
+import { LinkPhase, type TopicLink } from '../../base/topic-link.ts'
 import { TOPIC_LINK_FIELDS } from '../../protocol/messages/link.ts'
 import { define, form } from './definition.ts'
 import { inRecords, topicOf } from './topics.ts'
@@ -25,6 +27,7 @@ export const topicLink = define({
       caughtUpAtMs,
       partitions,
     }
+    assertSuccessor(state.links.get(id), link)
     return { ...state, links: state.links.with(id, link) }
   },
   snapshot: {
@@ -40,6 +43,22 @@ export const topicLink = define({
   },
   changes: 'nothing',
 })
+
+/** What fencing and promotion rest on (decision 0052). */
+function assertSuccessor(before: TopicLink | undefined, after: TopicLink): void {
+  assert(
+    after.phase >= LinkPhase.linked && after.phase <= LinkPhase.promoted,
+    'a link has an unknown phase',
+  )
+  if (before === undefined) return
+  assert(after.sourceClusterId === before.sourceClusterId, 'a link changes its source cluster')
+  assert(after.sourceTopicId === before.sourceTopicId, 'a link changes its source topic')
+  assert(after.phase >= before.phase, "a link's phase goes back")
+  assert(after.generation >= before.generation, "a link's generation goes back")
+  if (after.generation === before.generation)
+    assert(after.sequence >= before.sequence, "a link's reports are applied out of order")
+  else assert(before.phase === LinkPhase.linked, 'a generation begins after the promotion')
+}
 
 /** The partitions of each record; there is at least one record. */
 export function inLinkRecords<T>(partitions: readonly T[]): (readonly T[])[] {

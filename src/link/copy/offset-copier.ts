@@ -1,17 +1,24 @@
 // Copies the committed offsets of consumer groups and the start offsets of share groups.
 
+import { assert } from '../../base/assert.ts'
 import type { CommittedOfGroup } from '../../client/all-offsets.ts'
 import { KafkaError } from '../../client/client-error.ts'
+import type { RequestLane } from '../../client/cluster.ts'
 import { Coordinator } from '../../client/coordinator.ts'
 import { fetchCommitted } from '../../client/group-offsets.ts'
 import { keyOf } from '../../client/partition-offsets.ts'
-import { findShareOffsets } from '../../client/share/admin-share-offsets.ts'
+import { retrying } from '../../client/retrying.ts'
+import { shareOffsetsAt } from '../../client/share/admin-share-offsets.ts'
 import { ErrorCode, errorMessage, isRetriable } from '../../protocol/error-codes.ts'
 import { commitLinkedOffsets } from '../../protocol/messages/link.ts'
-import type { LinkOptions } from '../link-types.ts'
+import { reasonOf } from '../link-problems.ts'
+import { isOperatingError, type LinkOptions } from '../link-types.ts'
 import type { PartitionCopy } from './partition-copy.ts'
 
-const GROUPS_AT_ONCE = 16
+/** Their requests are pipelined, which hides the round trips. */
+const GROUPS_AT_ONCE = 400
+/** Connections per coordinator. They are the copier's own, so that no report waits behind the groups. */
+const LANES = 4
 const OFFSETS_PER_REQUEST = 1_000
 /** Unchanged offsets are written again at this interval, so that they do not expire in the destination. */
 const REWRITE_MS = 600_000
@@ -26,6 +33,15 @@ const MOVED: ReadonlyMap<number, string> = new Map([
 const BEHIND =
   'it has active members in the destination, and would repeat or skip records: stop them during the promotion'
 
+/** Leaves out the group's name, so that groups with the same problem are listed together. */
+const groupReason = (error: unknown): string =>
+  error instanceof KafkaError ? `${error.error}: ${errorMessage(error.code)}` : reasonOf(error)
+
+export const unreadableReason = (error: unknown): string =>
+  error instanceof KafkaError && error.error === 'GROUP_AUTHORIZATION_FAILED'
+    ? "the link's user lacks the Describe ACL on it in the source"
+    : `the source does not return its offsets (${groupReason(error)})`
+
 interface CopiedOffset {
   readonly copy: PartitionCopy
   readonly offset: number
@@ -38,6 +54,8 @@ interface GroupCopy {
   readonly written: WeakMap<PartitionCopy, CopiedOffset & { readonly atMs: number }>
   /** Of the last round. */
   errors: Set<number>
+  /** Why the last round ended early. */
+  failure?: string | undefined
   /** It has members in the destination, and a lower offset there than in the source. */
   isBehind?: boolean
 }
@@ -45,54 +63,78 @@ interface GroupCopy {
 export class OffsetCopier {
   readonly #options: LinkOptions
   #groups = new Map<string, GroupCopy>()
+  readonly #lanes: readonly RequestLane[]
+  #isCopying = false
+  #isClosed = false
 
   constructor(options: LinkOptions) {
     this.#options = options
+    this.#lanes = Array.from({ length: LANES }, () => options.destination.openLane())
   }
 
   /** Of the last round. `failed` are those of the skipped groups that have not moved to the destination. */
   get outcome(): { copied: number; skipped: Map<string, string>; failed: Map<string, string> } {
     const [skipped, failed] = [new Map<string, string>(), new Map<string, string>()]
-    for (const [groupId, { errors, isBehind }] of this.#groups) {
+    for (const [groupId, { errors, failure, isBehind }] of this.#groups) {
       if (isBehind === true) failed.set(groupId, BEHIND)
       for (const code of errors) {
         skipped.set(groupId, MOVED.get(code) ?? errorMessage(code))
         if (!MOVED.has(code)) failed.set(groupId, errorMessage(code))
       }
+      if (failure !== undefined) for (const map of [skipped, failed]) map.set(groupId, failure)
     }
     return { copied: this.#groups.size - skipped.size, skipped, failed }
   }
 
-  /** Writes the offsets that belong to these partitions. Throws KafkaError, RequestError. */
+  /**
+   * Writes the offsets that belong to these partitions. A group that fails for `timeoutMs` is left to `outcome`, and holds back no other.
+   * Throws RequestError.
+   */
   async copy(
     committed: readonly CommittedOfGroup[],
     partitions: readonly PartitionCopy[],
+    timeoutMs: number,
   ): Promise<void> {
+    assert(!this.#isCopying, "two rounds of a link's group offsets overlap")
     const { destination, includesGroup } = this.#options
     const copies = new Map(partitions.map((copy) => [keyOf(copy), copy]))
-    const work = committed.flatMap((of) => {
+    const work = committed.flatMap((of, i) => {
       const offsets = of.topics.flatMap(({ name: topic, partitions: some }) =>
         some.flatMap(({ partition, offset, metadata }) => {
           const copy = copies.get(keyOf({ topic, partition }))
-          return copy === undefined ? [] : [{ copy, offset: this.clamp(offset, copy), metadata }]
+          return copy === undefined ? [] : [{ copy, offset, metadata }]
         }),
       )
       if (offsets.length === 0 || !includesGroup(of.group)) return []
       const group: GroupCopy = this.#groups.get(of.group) ?? {
-        coordinator: new Coordinator(destination, of.group),
+        coordinator: new Coordinator(destination, of.group, this.#lanes[i % LANES]),
         written: new WeakMap(),
         errors: new Set(),
       }
       return [{ of, group, offsets }]
     })
     this.#groups = new Map(work.map(({ of, group }) => [of.group, group]))
+    await retrying(destination, { timeoutMs }, () =>
+      Coordinator.findAll(
+        destination,
+        work.map(({ group }) => group.coordinator),
+      ),
+    )
     const pending = work.values()
+    this.#isCopying = true
     const workers = Array.from({ length: GROUPS_AT_ONCE }, async () => {
-      for (const { of, group, offsets } of pending) await this.#copyGroup(of, group, offsets)
+      for (const { of, group, offsets } of pending)
+        if (!this.#isClosed) await this.#copyGroup(of, group, offsets, timeoutMs)
     })
     // No write of this round may overlap the next round's.
     await Promise.allSettled(workers)
+    this.#isCopying = false
     await Promise.all(workers)
+  }
+
+  close(): void {
+    for (const lane of this.#lanes) this.#options.destination.closeLane(lane)
+    this.#isClosed = true
   }
 
   /** An offset beyond the log end would make the group reset its position. */
@@ -104,10 +146,13 @@ export class OffsetCopier {
     of: CommittedOfGroup,
     group: GroupCopy,
     offsets: readonly CopiedOffset[],
+    timeoutMs: number,
   ): Promise<void> {
+    let failure: string | undefined
     const atMs = this.#options.destination.env.clock.monotonicMs()
     const errors = new Set<number>()
-    let due = offsets.filter(({ copy, offset, metadata }) => {
+    const clamped = offsets.map((one) => ({ ...one, offset: this.clamp(one.offset, one.copy) }))
+    let due = clamped.filter(({ copy, offset, metadata }) => {
       const written = group.written.get(copy)
       return (
         written?.offset !== offset ||
@@ -117,7 +162,7 @@ export class OffsetCopier {
     })
     try {
       if (of.isShareGroup && due.length > 0) {
-        const current = await this.#startOffsets(of.group)
+        const current = await this.#startOffsets(of.group, group, timeoutMs)
         due = due.filter((one) => {
           const here = current.get(keyOf(one.copy)) ?? -1
           const isAhead = here > one.offset && here !== group.written.get(one.copy)?.offset
@@ -129,7 +174,7 @@ export class OffsetCopier {
       for (let from = 0; from < due.length; from += OFFSETS_PER_REQUEST) {
         const some = due.slice(from, from + OFFSETS_PER_REQUEST)
         for (const { copy } of some) group.written.delete(copy)
-        for (const [i, code] of (await this.#commit(of, group, some)).entries()) {
+        for (const [i, code] of (await this.#commit(of, group, some, timeoutMs)).entries()) {
           if (code === ErrorCode.NONE) group.written.set(some[i]!.copy, { ...some[i]!, atMs })
           else if (code !== ErrorCode.FENCED_STATE_EPOCH) errors.add(code)
         }
@@ -137,33 +182,35 @@ export class OffsetCopier {
       const hasMembers =
         errors.has(ErrorCode.UNKNOWN_MEMBER_ID) || errors.has(ErrorCode.NON_EMPTY_GROUP)
       group.isBehind =
-        hasMembers && (of.isShareGroup || (await this.#isBehind(of.group, group, due)))
+        hasMembers && (of.isShareGroup || (await this.#isBehind(of.group, group, due, timeoutMs)))
     } catch (error) {
-      if (!(error instanceof KafkaError) || error.retriable) throw error
-      errors.add(error.code)
+      if (!isOperatingError(error)) throw error
+      if (error instanceof KafkaError && !error.retriable) errors.add(error.code)
+      else failure = `this cluster does not take its offsets (${groupReason(error)})`
     }
     group.errors = errors
+    group.failure = failure
   }
 
   async #isBehind(
     groupId: string,
     { coordinator }: GroupCopy,
     offsets: readonly CopiedOffset[],
+    timeoutMs: number,
   ): Promise<boolean> {
-    const found = await fetchCommitted(
-      coordinator,
-      groupId,
-      null,
-      this.#options.destination.requestTimeoutMs,
-    )
+    const found = await fetchCommitted(coordinator, groupId, null, timeoutMs)
     const here = new Map(found.map((one) => [keyOf(one), one.offset]))
     return offsets.some(({ copy, offset }) => (here.get(keyOf(copy)) ?? -1) < offset)
   }
 
   /** By `keyOf`. A share group does not record who set an offset, so the link compares before it writes. */
-  async #startOffsets(groupId: string): Promise<Map<string, number | null>> {
+  async #startOffsets(
+    groupId: string,
+    { coordinator }: GroupCopy,
+    timeoutMs: number,
+  ): Promise<Map<string, number | null>> {
     try {
-      const found = await findShareOffsets(this.#options.destination, groupId)
+      const found = await coordinator.call({ timeoutMs }, (to) => shareOffsetsAt(to, groupId))
       return new Map(found.map((one) => [keyOf(one), one.startOffset]))
     } catch (error) {
       if (error instanceof KafkaError && error.code === ErrorCode.GROUP_ID_NOT_FOUND)
@@ -177,13 +224,14 @@ export class OffsetCopier {
     { group: groupId, isShareGroup }: CommittedOfGroup,
     { coordinator }: GroupCopy,
     some: readonly CopiedOffset[],
+    timeoutMs: number,
   ): Promise<number[]> {
     const offsets = some.map(({ copy: { owner, partition }, offset, metadata }) => {
       const { topicId, generation } = owner.link
       return { topicId, generation, partition, offset, metadata }
     })
     return coordinator.call(
-      { timeoutMs: this.#options.destination.requestTimeoutMs },
+      { timeoutMs, isCancelled: () => this.#isClosed },
       async (connection) => {
         const { results } = await connection.request(commitLinkedOffsets, () => ({
           groupId,

@@ -1,22 +1,26 @@
 // One partition under one generation of the link: what the reader fetches next, what the sender writes next, and how far the copy is.
 
 import type { Followed } from '../../backup/node-reader.ts'
-import type { PartitionLink } from '../../base/topic-link.ts'
+import { assert } from '../../base/assert.ts'
+import { Level } from '../../base/format-level.ts'
+import { cutToLength } from '../../base/link-report.ts'
+import {
+  isStoppedForGood,
+  type PartitionLink,
+  STOP_REASON_LENGTH_MAX,
+  WAITING,
+} from '../../base/topic-link.ts'
 import type { FetchedPlace, FetchPlace } from '../../client/fetch-session.ts'
+import { withClampedMaxTimestamp } from '../../records/copied-batches.ts'
 import type { CutBatches } from '../../restore/batch-cut.ts'
 import type { Sendable } from '../../restore/record-sender.ts'
 import { SourceCursor } from './source-cursor.ts'
 import type { TopicCopy } from './topic-copy.ts'
 import { WriteQueue } from './write-queue.ts'
 
-/** Begins a stored reason that clears automatically. */
-const WAITING = 'waiting: '
 export const STOPPED_ADVICE =
   'Nothing was deleted here. Keep the copy with "chronik link failover --topic", or delete the topic here to copy it again'
 const GOALS_MAX = 16
-
-export const isStoppedForGood = ({ stopped }: PartitionLink): boolean =>
-  stopped !== null && !stopped.startsWith(WAITING)
 
 /** Times are on the monotonic clock. */
 export class PartitionCopy implements Followed, Sendable {
@@ -32,6 +36,10 @@ export class PartitionCopy implements Followed, Sendable {
   isOpen = false
   /** Why the source can't be read at the moment. */
   waitingFor: string | undefined
+  /** Why the destination has not taken its writes for a while. */
+  unwritable: string | undefined
+  /** A refused write is not repeated before this time. */
+  retryAtMs = -Infinity
   /** When the source's log was last seen to continue the copy. */
   confirmedMs = -Infinity
   /** Everything that the source acknowledged before this time is committed in the destination. */
@@ -63,7 +71,7 @@ export class PartitionCopy implements Followed, Sendable {
 
   /** A stopped partition still writes what it has read. */
   get isReady(): boolean {
-    if (this.owner.isDropped) return false
+    if (this.owner.isDropped || this.owner.clock.monotonicMs() < this.retryAtMs) return false
     return (
       !this.isOpen ||
       this.queue.isReady ||
@@ -71,22 +79,30 @@ export class PartitionCopy implements Followed, Sendable {
     )
   }
 
+  /** Why it is not being copied, if that may pass. */
+  get delay(): string | undefined {
+    return this.unwritable ?? this.waitingFor
+  }
+
   get state(): PartitionLink {
+    const { delay } = this
     const stopped =
-      this.#stopped ?? (this.waitingFor === undefined ? null : WAITING + this.waitingFor)
+      this.#stopped ??
+      (delay === undefined ? null : cutToLength(WAITING + delay, STOP_REASON_LENGTH_MAX))
     if (!this.isOpen) return { ...this.#before, stopped }
     const { end, epochsToStore: epochs, anchor } = this.queue
     const isKnown = this.confirmedMs > -Infinity
     return {
       ...{ index: this.partition, end, stopped, epochs, anchor },
       sourceEnd: isKnown ? Math.max(end, this.cursor.highWatermark) : this.#before.sourceEnd,
-      missed: this.#before.missed + this.cursor.missed,
+      missed: Math.min(this.#before.missed + this.cursor.missed, Number.MAX_SAFE_INTEGER),
       copiedEnd: -1,
       mayLackTombstones: this.cursor.mayLackTombstones,
     }
   }
 
   open(end: number): void {
+    assert(!this.isOpen, 'a linked partition is opened twice in one generation')
     this.queue = new WriteQueue(end, this.#before)
     this.cursor = new SourceCursor(this.queue, this.topicId)
     this.cursor.mayLackTombstones = this.#before.mayLackTombstones
@@ -107,10 +123,11 @@ export class PartitionCopy implements Followed, Sendable {
   take(fetched: FetchedPlace, askedMs: number): void {
     const { cursor, owner } = this
     const nowMs = owner.clock.monotonicMs()
-    this.#failingSinceMs = undefined
+    assert(this.isOpen && !this.isStopped, 'a link reads a partition that it must not copy')
     cursor.isOverdue =
       nowMs - Math.max(this.copiedUpToMs, owner.behindSinceMs) > owner.deleteRetentionMs
     const isConfirmed = cursor.take(fetched, nowMs)
+    this.#failingSinceMs = undefined
     if (isConfirmed && cursor.problem === undefined) this.#confirm(askedMs)
   }
 
@@ -123,8 +140,16 @@ export class PartitionCopy implements Followed, Sendable {
     return nowMs - (this.#failingSinceMs ??= nowMs)
   }
 
+  /** Every fetch has been refused, or has returned a corrupt batch, since then. */
+  get failingSinceMs(): number | undefined {
+    return this.#failingSinceMs
+  }
+
   cut(bytesMax: number): CutBatches {
-    return this.isOpen ? this.queue.cut(bytesMax) : { from: 0, to: 0, parts: [] }
+    if (!this.isOpen) return { from: 0, to: 0, parts: [] }
+    // A leader of an earlier version would crash on a wider timestamp.
+    const isWide = this.owner.level.has(Level.WIDE_BATCH_HEADERS)
+    return this.queue.cut(bytesMax, isWide ? undefined : withClampedMaxTimestamp)
   }
 
   /** The destination's log has these bounds. Returns what has left the queue. */
@@ -140,6 +165,7 @@ export class PartitionCopy implements Followed, Sendable {
 
   #confirm(askedMs: number): void {
     this.waitingFor = undefined
+    this.#failingSinceMs = undefined
     this.sourceLogStart = this.cursor.logStart
     this.confirmedMs = Math.max(this.confirmedMs, askedMs)
     if (this.#goals.length === GOALS_MAX) this.#goals.pop()

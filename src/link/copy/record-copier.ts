@@ -2,27 +2,33 @@
 
 import { ClusterFollower } from '../../backup/cluster-follower.ts'
 import { Waiting } from '../../backup/waiting.ts'
+import { assert } from '../../base/assert.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { BrokerConnection } from '../../client/connection.ts'
 import type { FetchedPlace } from '../../client/fetch-session.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
-import { ErrorCode } from '../../protocol/error-codes.ts'
+import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { ResponseOf } from '../../protocol/message.ts'
 import { writeLinked } from '../../protocol/messages/link.ts'
+import { BadBatchError } from '../../records/read.ts'
 import { RecordSender, type CutWrites } from '../../restore/record-sender.ts'
 import type { LinkOptions } from '../link-types.ts'
 import type { PartitionCopy } from './partition-copy.ts'
+import { PartitionHealth } from './partition-health.ts'
 import type { TopicCopy } from './topic-copy.ts'
+import { TransferSize } from './transfer-size.ts'
 
 const MIB = 1024 * 1024
 /** Fetching pauses above this. Each broker of the source may add one response. */
 const QUEUED_BYTES_MAX = 32 * MIB
+/** The queues of partitions that can't be written count against this limit instead. */
+const PARKED_BYTES_MAX = 64 * MIB
 const FETCH_BYTES_MAX = 8 * MIB
 const PARTITION_BYTES = 2 * MIB
 const FETCH_WAIT_MS = 100
 const LOG_INTERVAL_MS = 60_000
-/** An election takes less. */
-const FAILING_MS = 10_000
+/** Before a write is repeated that the destination has refused for a lasting reason. */
+const REFUSED_RETRY_MS = 5_000
 
 type Result = ResponseOf<typeof writeLinked>['results'][number]
 
@@ -43,8 +49,15 @@ export class RecordCopier {
   readonly #sender: RecordSender<PartitionCopy, Result>
   readonly #quietLog: QuietLog
   readonly #room = new Waiting()
-  readonly #failingSinceMs = new WeakMap<PartitionCopy, number>()
+  readonly #health: PartitionHealth
+  readonly #fetchSize: TransferSize
+  readonly #writeSize = new TransferSize(2 * PARTITION_BYTES)
+  /** Partitions that are not fetched until the destination takes a write again. */
+  readonly #parked = new Set<PartitionCopy>()
+  /** Of the partitions that are not parked. */
   #queuedBytes = 0
+  /** Requests in flight that carry records of partitions whose last write succeeded. */
+  #writes = 0
   /** Monotonic: when the rate limit has paid for all that was fetched. */
   #paidUntilMs = -Infinity
   #isClosed = false
@@ -53,6 +66,10 @@ export class RecordCopier {
     const { source, destination, log, bytesPerSecondMax = Infinity } = options
     const failed = (error: unknown): void => events.failed(error)
     const fetchBytesMax = Math.ceil(Math.min(FETCH_BYTES_MAX, bytesPerSecondMax / 4))
+    const fetchSize = new TransferSize(fetchBytesMax)
+    const writeSize = this.#writeSize
+    this.#fetchSize = fetchSize
+    this.#health = new PartitionHealth(options)
     this.#options = options
     this.#events = events
     this.#quietLog = new QuietLog({ clock: source.env.clock, log, intervalMs: LOG_INTERVAL_MS })
@@ -60,8 +77,12 @@ export class RecordCopier {
       ...{ job: 'link', cluster: source, log, fetchTimeoutMs: Infinity, failed },
       limits: {
         fetchWaitMs: FETCH_WAIT_MS,
-        fetchBytesMin: Math.ceil(fetchBytesMax / 16),
-        fetchBytesMax,
+        get fetchBytesMin(): number {
+          return Math.ceil(fetchSize.bytes / 16)
+        },
+        get fetchBytesMax(): number {
+          return fetchSize.bytes
+        },
         partitionBytesMax: PARTITION_BYTES,
       },
       room: () => this.#untilRoom(),
@@ -75,7 +96,12 @@ export class RecordCopier {
         this.waitFor(topic, "the link's user lacks the Read ACL on the topic in the source"),
     })
     this.#sender = new RecordSender<PartitionCopy, Result>({
-      ...{ cluster: destination, partitionBytes: 2 * PARTITION_BYTES, failed, request: write },
+      cluster: destination,
+      get partitionBytes(): number {
+        return writeSize.bytes
+      },
+      failed,
+      request: (connection, sent) => this.#write(connection, sent),
       settle: (partition, _cut, result) => this.#settle(partition, result),
     })
   }
@@ -84,9 +110,39 @@ export class RecordCopier {
     return [...this.topics.values()].flatMap(({ partitions }) => partitions)
   }
 
+  get isWriting(): boolean {
+    return this.#writes > 0
+  }
+
+  /** To be called about every second. Notes which partitions can't be read or written, and keeps them from holding back the others. */
+  checkPartitions(): void {
+    const nowMs = this.#nowMs
+    const isThrottled = this.#queuedBytes >= QUEUED_BYTES_MAX || this.#paidUntilMs > nowMs
+    for (const partition of this.partitions) {
+      const before = partition.delay
+      if (this.#health.isWriteFailing(partition, nowMs)) this.#park(partition)
+      partition.unwritable = this.#health.whyUnwritable(partition, nowMs)
+      const isFetched = partition.isOpen && !partition.isStopped && !this.#parked.has(partition)
+      const unreadable = this.#health.whyUnreadable(partition, { nowMs, isFetched, isThrottled })
+      partition.waitingFor ??= unreadable
+      const reason = partition.delay
+      if (reason !== undefined && before === undefined)
+        this.#quietLog.warn('a partition is not being copied', {
+          partition: partition.name,
+          reason,
+        })
+      this.#sender.wake(partition)
+    }
+    this.#limitParked()
+  }
+
   /** Starts to copy the topic, or its new partitions. */
   copy(topic: TopicCopy, partitionCount: number): void {
     if (topic.isDropped || this.#isClosed) return
+    assert(
+      (this.topics.get(topic.link.name) ?? topic) === topic,
+      'a link copies a topic under two generations',
+    )
     this.topics.set(topic.link.name, topic)
     for (const partition of topic.growTo(partitionCount)) this.wake(partition)
   }
@@ -97,8 +153,9 @@ export class RecordCopier {
     this.topics.delete(topic.link.name)
     for (const partition of topic.partitions) {
       this.#follower.remove(partition)
-      this.#queuedBytes -= partition.queue.bytes
+      if (!this.#parked.delete(partition)) this.#queuedBytes -= partition.queue.bytes
     }
+    assert(this.#queuedBytes >= 0, 'a link has released more bytes than it queued')
     this.#room.wake()
   }
 
@@ -149,15 +206,65 @@ export class RecordCopier {
     const costMs = (1000 * fetched.bytes.length) / bytesPerSecondMax
     this.#paidUntilMs = Math.max(this.#paidUntilMs, this.#nowMs - FETCH_WAIT_MS) + costMs
     const before = partition.queue.bytes
-    partition.take(fetched, askedMs)
+    this.#fetchSize.observe(fetched.bytes.length, askedMs, this.#nowMs)
+    try {
+      partition.take(fetched, askedMs)
+    } catch (error) {
+      if (error instanceof BadBatchError) partition.waitingFor = `in the source, ${error.message}`
+      throw error
+    }
     this.#queuedBytes += partition.queue.bytes - before
     this.wake(partition)
+  }
+
+  #park(partition: PartitionCopy): void {
+    if (!partition.isOpen || this.#parked.has(partition)) return
+    this.#parked.add(partition)
+    this.#follower.remove(partition)
+    this.#queuedBytes -= partition.queue.bytes
+    this.#room.wake()
+  }
+
+  #resume(partition: PartitionCopy): void {
+    if (!this.#parked.delete(partition)) return
+    this.#queuedBytes += partition.queue.bytes
+    if (!partition.isStopped) this.#follower.add(partition)
+  }
+
+  /** A queue can only be discarded with its generation. The next one reads a partition when its leader has responded. */
+  #limitParked(): void {
+    const bytesOf = (partitions: readonly PartitionCopy[]): number =>
+      partitions.reduce((sum, { queue }) => sum + queue.bytes, 0)
+    if (bytesOf([...this.#parked]) <= PARKED_BYTES_MAX) return
+    const [largest] = [...Map.groupBy(this.#parked, ({ owner }) => owner)].toSorted(
+      ([, a], [, b]) => bytesOf(b) - bytesOf(a),
+    )
+    this.drop(largest![0])
+  }
+
+  async #write(
+    connection: BrokerConnection,
+    sent: CutWrites<PartitionCopy>,
+  ): Promise<readonly Result[]> {
+    const weight = Number(
+      sent.some(([partition, { parts }]) => parts.length > 0 && !this.#parked.has(partition)),
+    )
+    this.#writes += weight
+    const sentMs = this.#nowMs
+    const bytes = sent
+      .flatMap(([, { parts }]) => parts)
+      .reduce((sum, { length }) => sum + length, 0)
+    const results = await write(connection, sent).finally(() => (this.#writes -= weight))
+    this.#writeSize.observe(bytes, sentMs, this.#nowMs)
+    return results
   }
 
   #settle(partition: PartitionCopy, result: Result | undefined): boolean {
     if (partition.owner.isDropped) return true
     if (result?.errorCode !== ErrorCode.NONE) return this.#refused(partition, result)
-    this.#failingSinceMs.delete(partition)
+    this.#health.written(partition)
+    partition.unwritable = undefined
+    this.#resume(partition)
     if (!partition.isOpen) {
       partition.open(result.end)
       if (!partition.isStopped) this.#follower.add(partition)
@@ -185,12 +292,13 @@ export class RecordCopier {
       return true
     }
     const error = new KafkaError(code, `write to ${partition.name}`, result?.errorMessage)
-    const sinceMs = this.#failingSinceMs.get(partition) ?? this.#nowMs
-    this.#failingSinceMs.set(partition, sinceMs)
-    if (!error.retriable) this.#events.failed(error)
-    else if (this.#nowMs - sinceMs >= FAILING_MS) {
-      this.#quietLog.warn('the link is waiting for the destination', { reason: error.message })
-    }
+    if (code === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) this.#events.failed(error)
+    if (!error.retriable) partition.retryAtMs = this.#nowMs + REFUSED_RETRY_MS
+    this.#health.refused(
+      partition,
+      `${error.error}: ${result?.errorMessage ?? errorMessage(code)}`,
+      this.#nowMs,
+    )
     return false
   }
 }

@@ -3,6 +3,7 @@
 import { crc32c } from '../../base/crc32c.ts'
 import type { BatchAnchor } from '../../base/topic-link.ts'
 import * as header from '../../records/batch-header.ts'
+import { uncopyableProblem } from '../../records/copied-batches.ts'
 import { isFillerAt } from '../../records/filler.ts'
 import { BadBatchError } from '../../records/read.ts'
 
@@ -42,6 +43,8 @@ export function scanFetched(bytes: Uint8Array, end: number): ScannedBatches {
     if (crc32c(bytes.subarray(at + header.ATTRIBUTES_AT, at + length)) !== crc) {
       throw new BadBatchError(`the batch at offset ${offset} has a wrong CRC`)
     }
+    const problem = uncopyableProblem(bytes, at)
+    if (problem !== undefined) return { runs, problem }
     // Compaction in a Chronik source may merge fillers across the read position.
     if (offset < next && !isFillerAt(bytes, at)) {
       return {

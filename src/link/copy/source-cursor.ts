@@ -8,6 +8,7 @@ import type { BatchAnchor } from '../../base/topic-link.ts'
 import type { FetchedPlace, FetchPlace } from '../../client/fetch-session.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { BATCH_HEADER_BYTES } from '../../records/batch-header.ts'
+import { COPIED_OFFSET_MAX } from '../../records/copied-batches.ts'
 import { hasTransactionalBatch } from '../../records/markers.ts'
 import { matchesAnchor, scanFetched } from './source-batches.ts'
 import type { WriteQueue } from './write-queue.ts'
@@ -17,6 +18,8 @@ const PAUSE_MS = { withTopicId: 5_000, without: 1_000 }
 /** For this long, a leader whose epoch is below the copy's is taken for one that was replaced. */
 const STALE_LEADER_MS = 20_000
 const NO_BYTES = new Uint8Array(0)
+
+const BEYOND_LIMIT = "the source's log starts beyond offset 2^52, the highest that can be copied"
 
 export const COMPACTED_UNREAD =
   'the link lagged by more than delete.retention.ms, so the copy may lack tombstones and transaction markers'
@@ -73,6 +76,10 @@ export class SourceCursor {
       )
       return false
     }
+    if (fetched.logStart > COPIED_OFFSET_MAX) {
+      this.problem = BEYOND_LIMIT
+      return false
+    }
     this.highWatermark = fetched.highWatermark
     this.logStart = fetched.logStart
     if (this.#verifying !== null) {
@@ -100,7 +107,8 @@ export class SourceCursor {
     const { next, lastEpoch } = this.#queue
     const isStale = leader.epoch >= 0 && leader.epoch < lastEpoch
     if (isStale && nowMs - (this.#staleSinceMs ??= nowMs) < STALE_LEADER_MS) return false
-    if (!isStale && leader.logStart > this.position.offset) {
+    if (leader.logStart > COPIED_OFFSET_MAX) this.problem = BEYOND_LIMIT
+    else if (!isStale && leader.logStart > this.position.offset) {
       this.#endVerification()
       if (leader.logStart > next) this.#skipTo = leader.logStart
     } else if (this.#skipTo === undefined) {

@@ -1,7 +1,9 @@
 // The source's topics, and whether they are the ones that were linked.
 
-import type { TopicInfo } from '../../client/cluster.ts'
-import { ErrorCode } from '../../protocol/error-codes.ts'
+import { listTopics } from '../../client/admin-topics.ts'
+import { Backoff } from '../../client/client-env.ts'
+import type { Cluster, TopicInfo } from '../../client/cluster.ts'
+import { ErrorCode, errorName, isRetriable } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { LinkError, type LinkOptions } from '../link-types.ts'
 
@@ -9,7 +11,12 @@ export interface SourceTopics {
   readonly clusterId: string
   /** The chosen ones, by name. */
   readonly topics: ReadonlyMap<string, TopicInfo>
+  /** Chosen topics whose metadata came with an error, by name. */
+  readonly unreadable: ReadonlyMap<string, string>
 }
+
+/** An election takes less. */
+const ELECTION_MS = 10_000
 
 export const TOPIC_MISSING = 'the topic was deleted in the source, or is hidden by its ACLs'
 export const TOPIC_RECREATED = 'the topic was deleted and created again in the source'
@@ -26,11 +33,36 @@ export async function readSourceTopics(
       `the source's address now leads to cluster ${clusterId} instead of ${expectedId}`,
     )
   }
-  const chosen = topics.filter(
-    ({ name, internal, errorCode, partitions }) =>
-      errorCode === ErrorCode.NONE && partitions.length > 0 && !internal && includesTopic(name),
-  )
-  return { clusterId, topics: new Map(chosen.map((topic) => [topic.name, topic])) }
+  const chosen = new Map<string, TopicInfo>()
+  const unreadable = new Map<string, string>()
+  for (const topic of topics) {
+    const { name, internal, errorCode, partitions } = topic
+    if (internal || !includesTopic(name)) continue
+    if (errorCode === ErrorCode.NONE && partitions.length > 0) chosen.set(name, topic)
+    else if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+      unreadable.set(name, `the source does not describe it (${errorName(errorCode)})`)
+  }
+  return { clusterId, topics: chosen, unreadable }
+}
+
+/** The chosen topics by name, once their partitions have leaders or an election would be over. Throws KafkaError, RequestError. */
+export async function listLedTopics(
+  source: Cluster,
+  includesTopic: (name: string) => boolean,
+): Promise<TopicInfo[]> {
+  const { clock } = source.env
+  const backoff = new Backoff(source.env, { firstMs: 100, maxMs: 1_000 })
+  for (let sinceMs: number | undefined; ; await backoff.wait()) {
+    const topics = (await listTopics(source)).filter(
+      ({ name, internal }) => !internal && includesTopic(name),
+    )
+    const isLed = topics.every(
+      ({ errorCode, partitions }) =>
+        !isRetriable(errorCode) && partitions.every(({ leader }) => leader >= 0),
+    )
+    sinceMs ??= clock.monotonicMs()
+    if (isLed || clock.monotonicMs() - sinceMs >= ELECTION_MS) return topics
+  }
 }
 
 /** A topic that was linked without an id gets one when the source is upgraded. */

@@ -2,6 +2,7 @@
 
 import type { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
+import type { QuietLog } from '../../env/quiet-log.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { LinkAction } from '../../protocol/messages/link.ts'
 import { alterLinks, type AskedChange } from '../link-state.ts'
@@ -17,11 +18,13 @@ const LEASE_GRACE_MS = 10_000
 export class LinkStateWriter {
   readonly #destination: Cluster
   readonly #copier: RecordCopier
+  readonly #quietLog: QuietLog
   /** As JSON: what the destination is known to hold. */
   readonly #stored = new WeakMap<PartitionCopy, string>()
   #last: Promise<unknown> = Promise.resolve()
 
-  constructor(destination: Cluster, copier: RecordCopier) {
+  constructor(destination: Cluster, copier: RecordCopier, quietLog: QuietLog) {
+    this.#quietLog = quietLog
     this.#destination = destination
     this.#copier = copier
   }
@@ -52,8 +55,15 @@ export class LinkStateWriter {
         ...{ ...topic.nextChange(LinkAction.report), leaseMs, lagMs: topic.lagMs },
         partitions: reports[i]!.filter(({ isChanged }) => isChanged).map(({ state }) => state),
       }))
-      const [refusal] = refusals.values()
-      if (refusal !== undefined) throw refusal
+      for (const topic of topics) {
+        const refusal = refusals.get(topic.link.name)
+        if (refusal === undefined) continue
+        // The next claim succeeds, or its refusal is reported for this topic.
+        this.#copier.drop(topic)
+        this.#quietLog.warn("the link could not store a topic's progress", {
+          reason: refusal.message,
+        })
+      }
       for (const { partition, state, text, queue } of reports.flat()) {
         if (partition.owner.isDropped) continue
         this.#stored.set(partition, text)

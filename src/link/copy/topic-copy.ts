@@ -2,6 +2,7 @@
 
 import { unreportedPartition } from '../../base/topic-link.ts'
 import type { Clock } from '../../env/env.ts'
+import type { DestinationLevel } from '../destination-level.ts'
 import type { AskedChange } from '../link-state.ts'
 import type { LinkedTopic, TopicPlan } from '../link-types.ts'
 import { PartitionCopy } from './partition-copy.ts'
@@ -15,6 +16,7 @@ export class TopicCopy {
   /** Differs from the stored one if the source has got topic ids since. */
   readonly sourceTopicId: string
   readonly clock: Clock
+  readonly level: DestinationLevel
   /** Monotonic: since when records may have waited for this process. */
   readonly behindSinceMs: number
   readonly partitions: PartitionCopy[] = []
@@ -28,7 +30,8 @@ export class TopicCopy {
   #sequence = 0
   #copiedUpToMs = -Infinity
 
-  constructor(link: LinkedTopic, sourceTopicId: string, clock: Clock) {
+  constructor(link: LinkedTopic, sourceTopicId: string, clock: Clock, level: DestinationLevel) {
+    this.level = level
     this.link = link
     this.sourceTopicId = sourceTopicId
     this.clock = clock

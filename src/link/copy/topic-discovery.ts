@@ -1,12 +1,16 @@
 // Keeps the destination's topics in line with the source's: creates and claims them, follows their partitions and configs, and notices
 // when one is deleted or re-created. It never deletes anything.
 
+import { assert } from '../../base/assert.ts'
+import type { LinkProblem } from '../../base/link-report.ts'
 import { LinkPhase } from '../../base/topic-link.ts'
 import type { TopicInfo } from '../../client/cluster.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { LinkAction } from '../../protocol/messages/link.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
-import { alterLinks, describeLinks } from '../link-state.ts'
+import type { DestinationLevel } from '../destination-level.ts'
+import type { LinkCompletion } from '../link-completion.ts'
+import { alterLinks, readLinkStates } from '../link-state.ts'
 import { type LinkedTopic, LinkError, type LinkOptions, type TopicPlan } from '../link-types.ts'
 import type { RecordCopier } from './record-copier.ts'
 import {
@@ -25,10 +29,18 @@ const PLAN_INTERVAL_MS = 10_000
 const GONE_ROUNDS = 3
 const EXISTS =
   'a topic with this name exists in the destination and is not linked: delete it there, or exclude it'
+const STANDING_BY = 'another link or a promotion has taken it over; this link stands by'
 
 export interface DiscoveryOptions extends LinkOptions {
   /** For a promotion: no topic is created, and a topic that another process takes is taken back. */
   readonly isDraining?: boolean
+}
+
+interface LinkParts {
+  readonly copier: RecordCopier
+  readonly writer: LinkStateWriter
+  readonly completion: LinkCompletion
+  readonly level: DestinationLevel
 }
 
 type Planned = readonly (readonly [TopicInfo, TopicPlan])[]
@@ -41,30 +53,79 @@ export class TopicDiscovery {
   readonly #options: DiscoveryOptions
   readonly #copier: RecordCopier
   readonly #writer: LinkStateWriter
+  readonly #level: DestinationLevel
+  readonly #completion: LinkCompletion
+  /** By topic name: the configs that its last plan left out. */
+  readonly #dropped = new Map<string, readonly string[]>()
   readonly #claims: TopicClaims
   readonly #goneRounds = new WeakMap<TopicCopy, number>()
   #clusterId: string | undefined
   #plannedMs = -Infinity
 
-  constructor(options: DiscoveryOptions, copier: RecordCopier, writer: LinkStateWriter) {
+  constructor(options: DiscoveryOptions, { copier, writer, completion, level }: LinkParts) {
+    this.#level = level
     this.#options = options
     this.#copier = copier
     this.#writer = writer
+    this.#completion = completion
     this.#claims = new TopicClaims(options.source.env.clock)
+  }
+
+  /** The source's; undefined before it has responded. */
+  get clusterId(): string | undefined {
+    return this.#clusterId
+  }
+
+  /** Monotonic: when the configs of all topics were last read. */
+  get plannedMs(): number {
+    return this.#plannedMs
+  }
+
+  /** Another process has taken over all of its topics. */
+  get isStandingBy(): boolean {
+    return this.#copier.topics.size === 0 && [...this.problems.values()].includes(STANDING_BY)
+  }
+
+  get errors(): LinkProblem[] {
+    return [...this.problems].flatMap(([name, message]): LinkProblem[] => {
+      const kind = this.#copier.topics.has(name) ? 'config' : 'topic'
+      return message === STANDING_BY ? [] : [{ kind, severity: 'error', name, message }]
+    })
+  }
+
+  get droppedConfigs(): LinkProblem[] {
+    return [...this.#copier.topics.keys()].flatMap((name) =>
+      (this.#dropped.get(name) ?? []).map((config): LinkProblem => ({
+        kind: 'config',
+        severity: 'warning',
+        name,
+        message: `not copied: ${config}`,
+      })),
+    )
   }
 
   /** One round. Throws LinkError, KafkaError, RequestError. */
   async reconcile(): Promise<void> {
     let links = await this.#readLinks()
+    if (this.#completion.isComplete) return
+    const isFirst = this.#clusterId === undefined
     const source = await this.#readSource()
-    for (const name of this.problems.keys())
-      if (!source.topics.has(name)) this.problems.delete(name)
+    if (isFirst) links = await this.#readLinks()
+    if (this.#completion.isComplete) return
+    for (const known of [this.problems, this.#dropped]) {
+      for (const name of known.keys())
+        if (!source.topics.has(name) && !source.unreadable.has(name)) known.delete(name)
+    }
+    for (const [name, reason] of source.unreadable) this.#report(name, reason)
     for (const topic of this.#copier.topics.values())
       this.#checkIdentity(topic, source.topics.get(topic.link.name))
-    this.#notePromoted(source, links)
+    this.#noteTaken(source, links)
     const planned = await this.#plan(source, links)
     const added = planned.filter(([{ name }]) => !links.has(name))
     if (added.length > 0) {
+      // The source may have taken so long to respond that a failover has happened since.
+      await this.#readLinks()
+      if (this.#completion.isComplete) return
       await this.#create(added, source.clusterId)
       links = await this.#readLinks()
     }
@@ -104,9 +165,10 @@ export class TopicDiscovery {
   /** Also drops the topics that this process has lost, and starts to copy added partitions. */
   async #readLinks(includePartitions = false): Promise<ReadonlyMap<string, LinkedTopic>> {
     const { destination, includesTopic } = this.#options
-    const all = await describeLinks(destination, { includePartitions })
+    const states = await readLinkStates(destination, { includePartitions })
+    if (this.#clusterId !== undefined) this.#completion.note(states, this.#clusterId)
     const links = new Map(
-      all.filter(({ name }) => includesTopic(name)).map((link) => [link.name, link]),
+      states.topics.filter(({ name }) => includesTopic(name)).map((link) => [link.name, link]),
     )
     for (const [name, topic] of this.#copier.topics) {
       const link = links.get(name)
@@ -115,17 +177,23 @@ export class TopicDiscovery {
       if (isHeld) this.#copier.copy(topic, link.partitionCount)
       else this.#copier.drop(topic)
     }
+    this.#notePromoted(links)
     return links
   }
 
-  /** A topic that was promoted from another source is one of the destination's own. */
-  #notePromoted(source: SourceTopics, links: ReadonlyMap<string, LinkedTopic>): void {
+  #notePromoted(links: ReadonlyMap<string, LinkedTopic>): void {
     for (const { name, phase, sourceClusterId } of links.values()) {
-      if (phase === LinkPhase.linked) continue
-      if (sourceClusterId === source.clusterId) {
-        this.promoted.add(name)
-        this.problems.delete(name)
-      } else if (source.topics.has(name)) this.#report(name, EXISTS)
+      if (phase === LinkPhase.linked || sourceClusterId !== this.#clusterId) continue
+      this.promoted.add(name)
+      this.problems.delete(name)
+    }
+  }
+
+  /** A topic that was promoted from another source is one of the destination's own. */
+  #noteTaken(source: SourceTopics, links: ReadonlyMap<string, LinkedTopic>): void {
+    for (const { name, phase, sourceClusterId } of links.values()) {
+      const isOwn = phase !== LinkPhase.linked && sourceClusterId !== source.clusterId
+      if (isOwn && source.topics.has(name)) this.#report(name, EXISTS)
     }
   }
 
@@ -147,7 +215,10 @@ export class TopicDiscovery {
         this.#claims.isDue(link)
       return isEligible && (isDue || isAboutToClaim || (isNews && !this.problems.has(name)))
     })
-    if (wanted.length === 0) return []
+    if (wanted.length === 0) {
+      if (isDue) this.#plannedMs = nowMs
+      return []
+    }
     const plans = await this.#options.planTopics(wanted)
     // Configs are read by name, and those of a re-created topic must not reach the copy of the old one.
     const after = await this.#readSource()
@@ -155,12 +226,14 @@ export class TopicDiscovery {
     return wanted.flatMap((info) => {
       const plan = plans.get(info.name)
       if (typeof plan === 'string') this.#report(info.name, plan)
+      else if (plan !== undefined) this.#dropped.set(info.name, plan.dropped ?? [])
       const isSame = after.topics.get(info.name)?.topicId === info.topicId
       return typeof plan === 'object' && isSame ? [[info, plan] as const] : []
     })
   }
 
   async #create(planned: Planned, sourceClusterId: string): Promise<void> {
+    assert(this.#options.isDraining !== true, 'a promotion creates a topic')
     const changes = planned.map(([info, plan]) => ({
       ...{
         action: LinkAction.create,
@@ -182,7 +255,7 @@ export class TopicDiscovery {
       if (link.phase !== LinkPhase.linked || this.#copier.topics.has(name)) return false
       if (sourceClusterId === source.clusterId) {
         if (isDraining || this.#claims.isDue(link)) return true
-        this.#report(name, 'another link or a promotion has taken it over; this link stands by')
+        this.#report(name, STANDING_BY)
       } else if (source.topics.has(name)) {
         this.#report(name, `it is linked to another cluster (${sourceClusterId})`)
       }
@@ -206,9 +279,13 @@ export class TopicDiscovery {
         info !== undefined && isSameTopic(link.sourceTopicId, info)
           ? info.topicId
           : link.sourceTopicId
+      assert(link.sourceClusterId === source.clusterId, 'a link claims a topic of another source')
       this.#claims.note(link)
       this.problems.delete(name)
-      this.#copier.copy(new TopicCopy(link, sourceId, destination.env.clock), link.partitionCount)
+      this.#copier.copy(
+        new TopicCopy(link, sourceId, destination.env.clock, this.#level),
+        link.partitionCount,
+      )
     }
   }
 

@@ -3,6 +3,7 @@
 // The destination stamps its own leader epoch on every batch, but a restarted link needs the source's epoch at the log end to detect a
 // truncation. So a batch is written only after the start of its epoch is stored in the destination's metadata.
 
+import { assert } from '../../base/assert.ts'
 import {
   type BatchAnchor,
   type PartitionLink,
@@ -81,6 +82,7 @@ export class WriteQueue {
   }
 
   push({ epoch, to, bytes, records, anchor }: EpochRun): void {
+    assert(Number.isSafeInteger(to) && to >= this.next, 'a link queues batches out of order')
     // The gap before a batch counts to the batch's epoch, which ends after the gap.
     if (this.#epochs.at(-1)?.epoch !== epoch) this.#epochs.push({ epoch, startOffset: this.next })
     // Small runs of a partition that can't be written would each keep a whole response in memory.
@@ -93,8 +95,8 @@ export class WriteQueue {
     this.#bytes += bytes.length + RUN_OVERHEAD_BYTES
   }
 
-  cut(bytesMax: number): CutBatches {
-    const cut = new BatchCut(this.#end, bytesMax)
+  cut(bytesMax: number, rewrite?: (batch: Uint8Array) => Uint8Array): CutBatches {
+    const cut = new BatchCut(this.#end, bytesMax, rewrite)
     for (const queued of this.#queue) {
       if (!this.isStored(queued.epoch) || !cut.add(queued)) break
     }
@@ -104,6 +106,7 @@ export class WriteQueue {
   /** The destination has committed everything below `end`. Returns what has left the queue. */
   commit(end: number): { bytes: number; records: number } {
     const done = { bytes: 0, records: 0 }
+    assert(end <= this.next, 'the destination has committed what the link has not read')
     this.#end = end
     while ((this.#queue[0]?.piece.to ?? Infinity) <= end) {
       const { bytes, records, anchor } = this.#queue.shift()!
@@ -113,6 +116,7 @@ export class WriteQueue {
       done.records += records
     }
     while ((this.#epochs[1]?.startOffset ?? Infinity) < end) this.#epochs.shift()
+    assert(this.#queue.length > 0 || this.#bytes === 0, 'an empty write queue holds bytes')
     return done
   }
 }

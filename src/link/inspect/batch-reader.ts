@@ -96,12 +96,13 @@ const READS_AT_ONCE = 8
 export async function mapConcurrently<Item, T>(
   items: readonly Item[],
   read: (item: Item) => Promise<T>,
+  atOnce = READS_AT_ONCE,
 ): Promise<T[]> {
   const results: T[] = []
   const queue = items.entries()
   const work = async (): Promise<void> => {
     for (const [i, item] of queue) results[i] = await read(item)
   }
-  await Promise.all(Array.from({ length: READS_AT_ONCE }, work))
+  await Promise.all(Array.from({ length: atOnce }, work))
   return results
 }

@@ -1,7 +1,7 @@
 // Whether the destination can hold the topics that a link would create.
 
 import { createTopic } from '../../client/admin-topics.ts'
-import { throwIfError } from '../../client/client-error.ts'
+import { isTransient, throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { describeLogDirs } from '../../protocol/messages/describe-log-dirs.ts'
 
@@ -14,8 +14,8 @@ interface Wanted {
 const gigabytes = (bytes: number): string => `${(bytes / 1e9).toFixed(1)} GB`
 
 /**
- * A warning if the disks are certainly too small; nodes that share a disk count it twice. Throws KafkaError where the partitions exceed a
- * limit together, and RequestError.
+ * A warning if the disks are certainly too small, or a node is unavailable; nodes that share a disk count it twice. Throws KafkaError where
+ * the partitions exceed a limit together, and RequestError.
  */
 export async function checkCapacity(
   destination: Cluster,
@@ -32,10 +32,17 @@ export async function checkCapacity(
   const needed = replicationFactor * topics.reduce((sum, { bytes }) => sum + (bytes ?? 0), 0)
   let free = 0
   for (const node of (await destination.refresh([])).nodes) {
-    const connection = await destination.connectionTo(node)
-    const { errorCode, results } = await connection.request(describeLogDirs, () => ({ topics: [] }))
-    throwIfError(errorCode, `disk space of node ${node.id}`)
-    for (const { usableBytes } of results) free += usableBytes < 0 ? Infinity : usableBytes
+    try {
+      const connection = await destination.connectionTo(node)
+      const { errorCode, results } = await connection.request(describeLogDirs, () => ({
+        topics: [],
+      }))
+      throwIfError(errorCode, `disk space of node ${node.id}`)
+      for (const { usableBytes } of results) free += usableBytes < 0 ? Infinity : usableBytes
+    } catch (error) {
+      if (!isTransient(error)) throw error
+      return `the free disk space is not known, because node ${node.id} does not report it`
+    }
   }
   if (needed <= free) return undefined
   return `with replication factor ${replicationFactor} the copies need ${gigabytes(needed)}, and this cluster has ${gigabytes(free)} free`

@@ -1,25 +1,29 @@
 // What a link would copy, and what would not work here. It writes to neither cluster.
 
 import { Level } from '../../base/format-level.ts'
-import { isLinked } from '../../base/topic-link.ts'
+import { isLinked, isStoppedForGood } from '../../base/topic-link.ts'
 import { createTopic, listTopics } from '../../client/admin-topics.ts'
 import { listUsers } from '../../client/admin-users.ts'
-import { allCommitted } from '../../client/all-offsets.ts'
 import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
 import type { Cluster, TopicInfo } from '../../client/cluster.ts'
 import { sizesOf } from '../../client/log-dirs.ts'
 import { findOffsets, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
-import { retrying } from '../../client/retrying.ts'
+import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
+import { describeLinksApi } from '../../protocol/messages/link.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { BadBatchError } from '../../records/read.ts'
 import { levelOfCluster } from '../../restore/required-level.ts'
-import { describeLinks } from '../link-state.ts'
-import type { TopicPlan } from '../link-types.ts'
+import { readAllGroups } from '../copy/source-groups.ts'
+import { listLedTopics } from '../copy/source-topics.ts'
+import { COMPLETE_ADVICE, LinkCompletion } from '../link-completion.ts'
+import { describeLinks, readLinkStates } from '../link-state.ts'
+import { LinkError, type TopicPlan } from '../link-types.ts'
 import { readAcls } from '../metadata/acls.ts'
 import type { Clusters, LinkScope } from '../metadata/scope.ts'
 import { TopicPlanner } from '../metadata/topic-planner.ts'
 import { mapConcurrently, storedBatches } from './batch-reader.ts'
 import { checkCapacity } from './capacity.ts'
+import { unwritableGroups, unwritableTopics } from './permissions.ts'
 
 export interface Finding {
   /** A problem keeps something from being linked; a warning names what will differ here. */
@@ -51,6 +55,7 @@ async function refusalOr<T>(
     if (
       !(
         isUnsupported ||
+        error instanceof LinkError ||
         error instanceof KafkaError ||
         error instanceof ClientError ||
         error instanceof BadBatchError
@@ -73,15 +78,13 @@ export class LinkCheck {
 
   async topics(): Promise<CheckedTopic[]> {
     const { source, destination, includesTopic } = this.#scope
-    const topics = (await listTopics(source)).filter(
-      ({ name, internal }) => !internal && includesTopic(name),
-    )
+    const topics = await listLedTopics(source, includesTopic)
     const existing = await this.#existing(topics)
     if ((await levelOfCluster(destination)) < Level.LINK) {
       this.problem(
         `this cluster is below feature level ${Level.LINK}: upgrade its nodes, and run "chronik cluster upgrade"`,
       )
-    }
+    } else await this.#permissions(topics)
     if (topics.length === 0)
       this.warn("the source has no matching topic that the link's user may describe")
     const plans = await new TopicPlanner(this.#scope).plan(topics)
@@ -90,7 +93,10 @@ export class LinkCheck {
     )
     const checked = await mapConcurrently(topics, async (info): Promise<CheckedTopic> => {
       const { name: topic, partitions } = info
-      const plan = plans.get(topic) ?? 'it was deleted just now'
+      const plan =
+        info.errorCode === ErrorCode.NONE
+          ? (plans.get(topic) ?? 'it was deleted just now')
+          : `the source does not describe it (${errorName(info.errorCode)})`
       const fail = (why: string): void => this.problem(why, topic)
       const { configs, dropped } = typeof plan === 'string' ? { configs: {}, dropped: [] } : plan
       if (typeof plan === 'string') fail(plan)
@@ -102,7 +108,7 @@ export class LinkCheck {
         )
       const available = availablePartitions(info)
       if (available.length < partitions.length) fail('some partitions have no leader in the source')
-      if (!existing.has(topic)) {
+      if (!existing.has(topic) && partitions.length > 0) {
         const trial = createTopic(
           destination,
           { name: topic, partitions: partitions.length, configs },
@@ -129,16 +135,23 @@ export class LinkCheck {
 
   /** How many groups have offsets in the chosen topics. */
   async groups(): Promise<number> {
-    const { source, includesGroup, includesTopic } = this.#scope
-    const read = retrying(source, { timeoutMs: source.requestTimeoutMs }, () =>
-      allCommitted(source),
-    )
-    const all = await refusalOr(read, (why) =>
+    const { source, destination, includesGroup, includesTopic } = this.#scope
+    const all = await refusalOr(readAllGroups(source), (why) =>
       this.problem(`the source's groups can't be read: ${why}`),
     )
-    return (all ?? []).filter(
-      ({ group, topics }) => includesGroup(group) && topics.some(({ name }) => includesTopic(name)),
-    ).length
+    for (const [group, why] of all?.unreadable ?? []) this.problem(`group ${group}: ${why}`)
+    const groups = (all?.committed ?? [])
+      .filter(
+        ({ group, topics }) =>
+          includesGroup(group) && topics.some(({ name }) => includesTopic(name)),
+      )
+      .map(({ group }) => group)
+    const denied = await refusalOr(unwritableGroups(destination, groups), (why) =>
+      this.problem(`this cluster refuses the groups' offsets: ${why}`),
+    )
+    for (const group of denied ?? [])
+      this.problem(`group ${group}: the link's user lacks the Read ACL on it in this cluster`)
+    return groups.length
   }
 
   problem(message: string, topic: string | null = null): void {
@@ -147,6 +160,15 @@ export class LinkCheck {
 
   warn(message: string, topic: string | null = null): void {
     this.findings.push({ severity: 'warning', topic, message })
+  }
+
+  async #permissions(topics: readonly TopicInfo[]): Promise<void> {
+    const asked = unwritableTopics(
+      this.#scope.destination,
+      topics.map(({ name }) => name),
+    )
+    for (const topic of (await refusalOr(asked, (why) => this.problem(why))) ?? [])
+      this.problem("the link's user lacks the Write ACL on it in this cluster", topic)
   }
 
   async #capacity(topics: readonly CheckedTopic[]): Promise<void> {
@@ -159,13 +181,12 @@ export class LinkCheck {
   /** The topics of this cluster. */
   async #existing(topics: readonly TopicInfo[]): Promise<ReadonlySet<string>> {
     const { destination, sourceClusterId } = this.#scope
-    const links = new Map(
-      (await describeLinks(destination, { includePartitions: false })).map((link) => [
-        link.name,
-        link,
-      ]),
-    )
+    const states = await readLinkStates(destination)
+    const links = new Map(states.topics.map((link) => [link.name, link]))
     const existing = new Set((await listTopics(destination)).map(({ name }) => name))
+    if (new LinkCompletion(this.#scope).note(states, sourceClusterId)) {
+      for (const { name } of topics) if (!existing.has(name)) this.problem(COMPLETE_ADVICE, name)
+    }
     for (const { name, topicId } of topics.filter((topic) => existing.has(topic.name))) {
       const link = links.get(name)
       if (
@@ -178,6 +199,10 @@ export class LinkCheck {
         )
       } else if (!isLinked(link)) {
         this.warn('already promoted, and no longer copied', name)
+      } else {
+        for (const state of link.partitions.values())
+          if (isStoppedForGood(state))
+            this.problem(`partition ${state.index} has stopped: ${state.stopped}`, name)
       }
     }
     return existing
@@ -214,7 +239,19 @@ async function rangesOf(cluster: Cluster, partitions: readonly TopicPartition[])
   return partitions.map((one, i) => ({ ...one, start: starts[i]!.offset, end: ends[i]!.offset }))
 }
 
-/** Warnings about clients of the source that could not authenticate here. No Kafka API returns a password. */
+/** Whether the source has taken over from this cluster, so that the link leads back. */
+async function isFailBack({ source, destination }: Clusters): Promise<boolean> {
+  if ((await source.anyConnection()).versionOf(describeLinksApi) === undefined) return false
+  const { clusterId } = await destination.refresh([])
+  const links = await describeLinks(source, { includePartitions: false })
+  return links.some((link) => link.sourceClusterId === clusterId && !isLinked(link))
+}
+
+const FAIL_BACK =
+  'the source once took over from this cluster; repeat here what was changed there since: passwords, delegation tokens, super.users, ' +
+  'and broker and group configs'
+
+/** Warnings about clients that could not authenticate here, or only here. No Kafka API returns a password. */
 export async function userWarnings({ source, destination }: Clusters): Promise<string[]> {
   const warnings: string[] = []
   const unknown = (which: string) => (why: string) =>
@@ -222,7 +259,17 @@ export async function userWarnings({ source, destination }: Clusters): Promise<s
   const present = await refusalOr(listUsers(destination), unknown('this cluster'))
   if (present === undefined) return warnings
   const known = new Set(['*', 'ANONYMOUS', ...present.map(({ name }) => name)])
-  const scram = (await refusalOr(listUsers(source), unknown('the source'))) ?? []
+  const listed = await refusalOr(listUsers(source), unknown('the source'))
+  const scram = listed ?? []
+  if ((await refusalOr(isFailBack({ source, destination }), unknown('the source'))) === true) {
+    warnings.push(FAIL_BACK)
+    const there = new Set(scram.map(({ name }) => name))
+    const extra = present.map(({ name }) => name).filter((name) => !there.has(name))
+    if (listed !== undefined && extra.length > 0)
+      warnings.push(
+        `these SCRAM users exist only here; delete those that the source has deleted: ${extra.join(', ')}`,
+      )
+  }
   const missing = scram.map(({ name }) => name).filter((name) => !known.has(name))
   if (missing.length > 0) {
     warnings.push(

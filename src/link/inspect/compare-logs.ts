@@ -3,6 +3,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { baseOffsetAt, crcAt, isControlAt, recordCountAt } from '../../records/batch-header.ts'
+import { withClampedMaxTimestamp } from '../../records/copied-batches.ts'
 import { type LogRecord, recordsOf } from '../../records/read.ts'
 import { sha256Text } from '../../security/sha256.ts'
 import type { StoredBatch } from './batch-reader.ts'
@@ -124,7 +125,7 @@ class Comparer {
       if (a.isAborted !== b.isAborted) {
         return `the transaction at offset ${offset} is aborted only ${a.isAborted ? 'in the source' : 'here'}`
       }
-      if (crcAt(a.bytes, 0) === crcAt(b.bytes, 0) && a.bytes.length === b.bytes.length) {
+      if (isSameBatch(a.bytes, b.bytes)) {
         if (!isControlAt(a.bytes, 0)) this.records += recordCountAt(a.bytes, 0)
         this.supersede([a])
         return null
@@ -162,6 +163,13 @@ class Comparer {
   }
 }
 
+/** Below `Level.WIDE_BATCH_HEADERS`, the copy has a clamped maximum timestamp. */
+function isSameBatch(original: Uint8Array, copy: Uint8Array): boolean {
+  if (original.length !== copy.length) return false
+  const crc = crcAt(copy, 0)
+  return crcAt(original, 0) === crc || crcAt(withClampedMaxTimestamp(original), 0) === crc
+}
+
 /** By offset. */
 function committedIn(batch: StoredBatch | undefined, { start }: Range): Map<number, LogRecord> {
   if (batch === undefined || batch.isAborted || isControlAt(batch.bytes, 0)) return new Map()
@@ -172,7 +180,7 @@ function committedIn(batch: StoredBatch | undefined, { start }: Range): Map<numb
 const digestOf = (bytes: Uint8Array | string | null): string =>
   bytes === null ? '' : sha256Text(bytes)
 const keyOf = ({ key }: LogRecord): string => digestOf(key)
-const contentOf = ({ timestampMs, key, value, headers }: LogRecord): unknown => [
-  timestampMs,
+const contentOf = ({ timestampMs, exactTimestamp, key, value, headers }: LogRecord): unknown => [
+  exactTimestamp ?? timestampMs,
   ...[{ key, value }, ...headers].flatMap((part) => [digestOf(part.key), digestOf(part.value)]),
 ]

@@ -4,6 +4,7 @@ import { isLinked } from '../../base/topic-link.ts'
 import { listTopics } from '../../client/admin-topics.ts'
 import { findOffsets } from '../../client/partition-offsets.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
+import { listLedTopics } from '../copy/source-topics.ts'
 import { describeLinks } from '../link-state.ts'
 import type { Obstacle } from '../link-types.ts'
 import type { LinkScope } from '../metadata/scope.ts'
@@ -15,6 +16,8 @@ export interface LeftBehind {
   /** Records beyond the copies of promoted topics. */
   readonly late: readonly Obstacle[]
 }
+
+const UNCHECKED = 'it has no leader in the source, so late writes are not known'
 
 export const lateText = (copiedEnd: number, sourceEnd: number): string =>
   `offsets ${copiedEnd} to ${sourceEnd - 1} are only in the source, written after the promotion or lost in a failover`
@@ -35,19 +38,27 @@ export async function findLeftBehind({
   const notLinked = chosen
     .map(({ name }) => name)
     .filter((name) => links.get(name)?.sourceClusterId !== sourceClusterId)
-  const promoted = chosen.flatMap(({ name: topic, topicId, partitions }) => {
+  const isPromoted = (name: string): boolean =>
+    includesTopic(name) && links.has(name) && !isLinked(links.get(name))
+  const led = chosen.some(({ name }) => isPromoted(name))
+    ? await listLedTopics(source, isPromoted)
+    : []
+  const all = led.flatMap(({ name: topic, topicId, partitions }) => {
     const link = links.get(topic)
     if (link === undefined || isLinked(link) || ![topicId, ZERO_UUID].includes(link.sourceTopicId))
       return []
-    return partitions
-      .filter(({ leader }) => leader >= 0)
-      .map(({ partition }) => ({
-        topic,
-        partition,
-        at: 'end' as const,
-        end: link.partitions.get(partition)?.copiedEnd ?? 0,
-      }))
+    return partitions.map(({ partition, leader }) => ({
+      leader,
+      topic,
+      partition,
+      at: 'end' as const,
+      end: link.partitions.get(partition)?.copiedEnd ?? 0,
+    }))
   })
+  const promoted = all.filter(({ leader }) => leader >= 0)
+  const unknown = all.flatMap(({ topic, partition, leader }): Obstacle[] =>
+    leader >= 0 ? [] : [{ kind: 'written', topic, partition, message: UNCHECKED }],
+  )
   const ends = await findOffsets(source, promoted)
   const message =
     'not linked, because this cluster has another topic of that name; delete it here to link it'
@@ -56,11 +67,13 @@ export async function findLeftBehind({
     shadowed: notLinked
       .filter((topic) => existing.has(topic))
       .map((topic) => ({ kind: 'not-linked', topic, partition: null, message })),
-    late: promoted.flatMap(({ topic, partition, end }, i) => {
-      const { offset } = ends[i]!
-      return offset > end
-        ? { kind: 'written', topic, partition, message: lateText(end, offset) }
-        : []
-    }),
+    late: promoted
+      .flatMap(({ topic, partition, end }, i): Obstacle[] => {
+        const { offset } = ends[i]!
+        return offset > end
+          ? [{ kind: 'written', topic, partition, message: lateText(end, offset) }]
+          : []
+      })
+      .concat(unknown),
   }
 }

@@ -1,6 +1,6 @@
 // Reads the linked topics from both clusters and compares them. It writes nothing, and may run beside the link.
 
-import { isLinked } from '../../base/topic-link.ts'
+import { isLinked, isStoppedForGood } from '../../base/topic-link.ts'
 import { configsOfTopics } from '../../client/admin-configs.ts'
 import { listTopics } from '../../client/admin-topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
@@ -58,7 +58,10 @@ export async function verifyLink(
   const subjects = comparable.flatMap((topic) =>
     originals.get(topic)!.partitions.map(({ partition }) => ({
       ...{ topic, partition, link: copies.get(topic)! },
-      isCompacted: configs.some((side) => isCompacted(side.get(topic) ?? [])),
+      isCompacted: configs.some((side) => {
+        const entries = side.get(topic)
+        return Array.isArray(entries) && isCompacted(entries)
+      }),
     })),
   )
   let done = 0
@@ -107,7 +110,10 @@ async function verifyPartition(scope: LinkScope, subject: Subject): Promise<Veri
       if (error instanceof BadBatchError)
         return { records: 0, notCompared: 0, late: null, difference: error.message }
       const isOvertaken = error instanceof KafkaError && error.error === 'OFFSET_OUT_OF_RANGE'
-      if (!isOvertaken || attempt === ATTEMPTS_MAX) throw error
+      if (isOvertaken && attempt < ATTEMPTS_MAX) continue
+      if (!(error instanceof KafkaError)) throw error
+      const difference = `it could not be compared: ${error.message}`
+      return { records: 0, notCompared: 0, late: null, difference }
     }
   }
 }
@@ -140,7 +146,7 @@ async function comparePartition(
   if (here.stable < copiedEnd && copiedEnd === there.stable && there.stable === there.end) {
     difference ??= `the transaction at offset ${here.stable} is open only here`
   }
-  difference ??= reported?.stopped ?? null
+  if (reported !== undefined && isStoppedForGood(reported)) difference ??= reported.stopped
   const late = isPromoted && copiedEnd < there.end ? lateText(copiedEnd, there.end) : null
   return { records, difference, late, notCompared: Math.max(0, there.end - Math.max(start, end)) }
 }

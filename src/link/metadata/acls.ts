@@ -1,11 +1,16 @@
 // Keeps the ACLs that a link created equal to the source's (decision 0053).
 
-import { addAccessRules, findAccessRules, removeAccessRules } from '../../client/admin-access.ts'
+import type { LinkProblem, Severity } from '../../base/link-report.ts'
+import { asCreation, asFilter, findAccessRules } from '../../client/admin-access.ts'
+import { describeConfig } from '../../client/admin-configs.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
+import { createAcls } from '../../protocol/messages/create-acls.ts'
+import { deleteAcls } from '../../protocol/messages/delete-acls.ts'
 import {
   type AccessRule,
   ANYTHING,
+  lengthProblem,
   PatternType,
   Permission,
   ruleProblem,
@@ -16,10 +21,10 @@ import {
 import { AclOperation, AclResource, SUBJECT_RESOURCE_PREFIX } from '../../security/rights.ts'
 import { ruleHost } from '../../security/rule-host.ts'
 import { LinkError } from '../link-types.ts'
+import { changeInBatches, type SendItems } from './batch-changes.ts'
 import { Ledger } from './ledger.ts'
-import { type LinkScope, needing, type SyncOptions, type SyncResult } from './scope.ts'
+import { type LinkScope, needing, PENDING, type SyncOptions, type SyncResult } from './scope.ts'
 
-const ACLS_AT_ONCE = 500
 const EVERY_ACL = {
   ...{ resourceType: ANYTHING, resourceName: null, patternType: ANYTHING },
   ...{ principal: null, host: null, operation: ANYTHING, permission: ANYTHING },
@@ -70,19 +75,54 @@ export async function readAcls(cluster: Cluster): Promise<AccessRule[] | undefin
   }
 }
 
-/** Throws LinkError where the copies would be less protected than the source's topics, and the client's errors. */
-export async function syncAcls(
-  scope: LinkScope,
-  { promoted, dryRun }: SyncOptions,
-): Promise<SyncResult> {
-  const { destination } = scope
+const ONLY_HERE =
+  'it is only in this cluster, and stays in effect; if the source has revoked it, remove it with "chronik acl remove"'
+const HELD_BACK = "it would allow what an ACL that can't be copied restricts"
+
+/** What differs from the source. */
+class Differences {
+  readonly problems: LinkProblem[] = []
+  /** The ACLs whose absence or presence here allows more than the source does. */
+  readonly unenforced: AccessRule[] = []
+  refusal: string | undefined
+
+  note(severity: Severity, acl: AccessRule, message: string): void {
+    this.problems.push({ kind: 'acl', severity, name: ruleText(acl), message })
+  }
+
+  failedToRestrict(acl: AccessRule, reason: string): void {
+    this.note('error', acl, reason)
+    this.unenforced.push(acl)
+    this.refusal ??= `ACL "${ruleText(acl)}": ${reason}`
+  }
+
+  /** Those of the grants that overlap no failed restriction. */
+  safe(grants: readonly AccessRule[]): AccessRule[] {
+    return grants.filter((acl) => {
+      const isSafe = !this.unenforced.some((other) => mayOverlap(acl, other))
+      if (!isSafe) this.note('error', acl, `not followed: ${HELD_BACK}`)
+      return isSafe
+    })
+  }
+}
+
+/** An ACL with a pattern type that is unknown here may cover any name. */
+const mayOverlap = (acl: AccessRule, other: AccessRule): boolean =>
+  other.patternType === PatternType.literal || other.patternType === PatternType.prefixed
+    ? overlap(acl, other)
+    : acl.resourceType === other.resourceType
+
+/** An ACL that can't be copied holds back only the grants that overlap it. Throws LinkError and the client's errors. */
+export async function syncAcls(scope: LinkScope, options: SyncOptions): Promise<SyncResult> {
   const source = await needing('Describe on the source cluster', readAcls(scope.source))
   // A source whose authorizer was switched off has not revoked anything.
-  if (source === undefined) return { count: 0, notes: [] }
-  const { wanted, notes } = wantedOf(source, scope)
-  const present = await needing('Describe on this cluster', readAcls(destination))
+  if (source === undefined) return { count: 0, problems: [] }
+  const differences = new Differences()
+  const { problems } = differences
+  const wanted = wantedOf(source, scope, differences)
+  const present = await needing('Describe on this cluster', readAcls(scope.destination))
   if (present === undefined) {
-    if (wanted.length === 0) return { count: 0, notes }
+    if (wanted.length === 0 && differences.refusal === undefined) return { count: 0, problems }
     throw new LinkError(
       'the source has ACLs and this cluster has no authorizer, so every client could read the copies; ' +
         'set authorizer.class.name here (docs/acls.md)',
@@ -91,27 +131,84 @@ export async function syncAcls(
   const ledger = await Ledger.read(scope, 'acl')
   const [there, here] = [new Set(source.map(keyOf)), new Set(present.map(keyOf))]
   const missing = wanted.filter((acl) => !here.has(keyOf(acl)))
-  const revoked = present.filter((acl) => !there.has(keyOf(acl)) && ledger.has(keyOf(acl)))
-  const withheld = withheldOf({ missing, revoked }, promoted)
+  const extra = present.filter((acl) => !there.has(keyOf(acl)))
+  const revoked = extra.filter((acl) => ledger.has(keyOf(acl)))
+  // After a failover and a link back, these are the ACLs that were revoked in the meantime.
+  for (const acl of extra) {
+    const isOfOtherTopic = isOnOneTopic(acl) && !scope.includesTopic(acl.resourceName)
+    if (!ledger.has(keyOf(acl)) && !isOfOtherTopic) differences.note('warning', acl, ONLY_HERE)
+  }
+  const withheld = withheldOf({ missing, revoked }, options.promoted)
   for (const acl of withheld) {
     const difference = there.has(keyOf(acl)) ? 'is only in the source' : 'was removed in the source'
-    notes.push(
-      `ACL "${ruleText(acl)}" ${difference}; since topics are promoted, the link leaves that to you`,
+    differences.note(
+      'warning',
+      acl,
+      `it ${difference}; since topics are promoted, the link leaves that to you`,
     )
   }
   const added = missing.filter((acl) => !withheld.has(acl))
   const removed = revoked.filter((acl) => !withheld.has(acl))
-  if (!dryRun) {
+  let changed: readonly AccessRule[] = added
+  if (!options.dryRun) {
+    await options.beforeChange?.()
     await ledger.add(added.map(keyOf))
-    // In this order, no request is allowed meanwhile that both the old and the new ACLs deny.
-    await change(destination, addAccessRules, added.filter(isDeny))
-    await change(destination, addAccessRules, added.filter(isAllow))
-    await change(destination, removeAccessRules, removed.filter(isAllow))
-    await change(destination, removeAccessRules, removed.filter(isDeny))
-    for (const acl of removed) here.delete(keyOf(acl))
+    changed = await apply(scope.destination, { added, removed }, differences)
+    for (const acl of changed) if (!there.has(keyOf(acl))) here.delete(keyOf(acl))
     await ledger.keepOnly([...there, ...here])
+  } else if (options.namesPending === true) {
+    for (const acl of added) differences.note('warning', acl, PENDING)
+  } else if (added.length > 0) {
+    const max = await aclsMax(scope.destination)
+    const message = `this cluster would have ${present.length + added.length} ACLs, and chronik.acls.max is ${max}`
+    if (present.length + added.length > max)
+      problems.push({ kind: 'acl', severity: 'error', name: null, message })
   }
-  return { count: wanted.length - missing.length + added.length, notes }
+  const count =
+    wanted.length - missing.length + changed.filter((acl) => there.has(keyOf(acl))).length
+  return { count, problems, refusal: differences.refusal }
+}
+
+async function aclsMax(cluster: Cluster): Promise<number> {
+  const { controllerId, nodes } = await cluster.refresh([])
+  const name = String(controllerId < 0 ? nodes[0]!.id : controllerId)
+  const entries = await needing(
+    'DescribeConfigs on this cluster',
+    describeConfig(cluster, { type: 'broker', name }),
+  )
+  return Number(entries.find((entry) => entry.name === 'chronik.acls.max')?.value ?? Infinity)
+}
+
+const add: SendItems<AccessRule> = async (connection, acls) =>
+  (await connection.request(createAcls, () => ({ creations: acls.map(asCreation) }))).results
+
+const remove: SendItems<AccessRule> = async (connection, acls) =>
+  (await connection.request(deleteAcls, () => ({ filters: acls.map(asFilter) }))).filterResults
+
+/** Returns the ACLs that it has added or removed. */
+async function apply(
+  cluster: Cluster,
+  { added, removed }: Record<'added' | 'removed', readonly AccessRule[]>,
+  differences: Differences,
+): Promise<AccessRule[]> {
+  const change = async (
+    send: SendItems<AccessRule>,
+    acls: readonly AccessRule[],
+  ): Promise<AccessRule[]> => {
+    const refused = await needing('Alter on this cluster', changeInBatches(cluster, acls, send))
+    for (const [acl, reason] of refused) {
+      if (isDeny(acl) === (send === add)) differences.failedToRestrict(acl, reason)
+      else differences.note('error', acl, reason)
+    }
+    return acls.filter((acl) => !refused.has(acl))
+  }
+  // In this order, no request is allowed meanwhile that both the old and the new ACLs deny.
+  return [
+    ...(await change(add, added.filter(isDeny))),
+    ...(await change(add, differences.safe(added.filter(isAllow)))),
+    ...(await change(remove, removed.filter(isAllow))),
+    ...(await change(remove, differences.safe(removed.filter(isDeny)))),
+  ]
 }
 
 /** The changes that could affect applications which have moved here, and those that would grant too much without them. */
@@ -133,32 +230,35 @@ function withheldOf(
 function wantedOf(
   source: readonly AccessRule[],
   { includesTopic }: LinkScope,
-): { wanted: AccessRule[]; notes: string[] } {
-  const notes: string[] = []
+  differences: Differences,
+): AccessRule[] {
   const wideAllows = source.filter((acl) => isAllow(acl) && !isOnOneTopic(acl))
+  const invalidAllows = new Map<AccessRule, string>()
   const wanted = source.filter((acl) => {
     const isException = (): boolean =>
       isDeny(acl) && wideAllows.some((allow) => overlap(acl, allow))
     if (isOnOneTopic(acl) && !includesTopic(acl.resourceName) && !isException()) return false
-    const name = `ACL "${ruleText(acl)}"`
     const unmatched = whyMatchesNobody(acl)
-    const problem = ruleProblem(acl) ?? (isDeny(acl) ? unmatched : undefined)
-    if (problem !== undefined)
-      throw new LinkError(`the source's ${name} can't be enforced here: ${problem}`)
+    const problem = ruleProblem(acl) ?? lengthProblem(acl) ?? (isDeny(acl) ? unmatched : undefined)
+    if (problem !== undefined) {
+      const reason = `it can't be enforced here: ${problem}`
+      if (isDeny(acl)) differences.failedToRestrict(acl, reason)
+      else invalidAllows.set(acl, reason)
+      return false
+    }
     // It is copied all the same, because allow.everyone.if.no.acl.found would open a resource without ACLs.
-    if (unmatched !== undefined) notes.push(`${name} allows nobody here: ${unmatched}`)
-    if (isWriteFence(acl)) notes.push(`${name} is not copied: it would stop the producers here too`)
+    if (unmatched !== undefined)
+      differences.note('warning', acl, `it allows nobody here: ${unmatched}`)
+    if (isWriteFence(acl))
+      differences.note('warning', acl, 'not copied: it would stop the producers here too')
     return !isWriteFence(acl)
   })
-  return { wanted, notes }
-}
-
-async function change(
-  cluster: Cluster,
-  send: typeof addAccessRules,
-  acls: readonly AccessRule[],
-): Promise<void> {
-  for (let at = 0; at < acls.length; at += ACLS_AT_ONCE) {
-    await needing('Alter on this cluster', send(cluster, acls.slice(at, at + ACLS_AT_ONCE)))
+  for (const [acl, reason] of invalidAllows) {
+    const leavesTopicOpen =
+      isOnTopics(acl) &&
+      !wanted.some((other) => isOnTopics(other) && covers(other, acl.resourceName))
+    differences.note('error', acl, reason)
+    if (leavesTopicOpen) differences.refusal ??= `ACL "${ruleText(acl)}": ${reason}`
   }
+  return wanted
 }

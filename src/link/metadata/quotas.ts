@@ -1,7 +1,9 @@
 // Keeps the client quotas that a link set equal to the source's. A value that an operator set here stays.
 
-import { alterQuotas, listQuotas } from '../../client/admin-quotas.ts'
+import type { LinkProblem, Severity } from '../../base/link-report.ts'
+import { listQuotas } from '../../client/admin-quotas.ts'
 import type { Cluster } from '../../client/cluster.ts'
+import { alterClientQuotas } from '../../protocol/messages/alter-client-quotas.ts'
 import {
   quotaAddress,
   type QuotaEntity,
@@ -9,8 +11,9 @@ import {
   quotaEntityProblem,
   quotaValueProblem,
 } from '../../security/client-quota.ts'
+import { changeInBatches } from './batch-changes.ts'
 import { Ledger } from './ledger.ts'
-import { type LinkScope, needing, type SyncOptions, type SyncResult } from './scope.ts'
+import { type LinkScope, needing, PENDING, type SyncOptions, type SyncResult } from './scope.ts'
 
 interface Quota {
   readonly entity: QuotaEntity
@@ -24,13 +27,14 @@ const itemOf = (quota: Quota): string => `${keyOf(quota)}=${quota.value}`
 
 function textOf({ entity, name, value }: Quota): string {
   const who = Object.entries(entity).map(([type, one]) => `${type} ${one ?? '(default)'}`)
-  return `quota ${name}=${value} of ${who.join(' and ')}`
+  return `${name}=${value} of ${who.join(' and ')}`
 }
 
+const partsOf = (entity: QuotaEntity) =>
+  Object.entries(entity).map(([entityType, entityName]) => ({ entityType, entityName }))
+
 const problemOf = ({ entity, name, value }: Quota): string | undefined =>
-  quotaEntityProblem(
-    Object.entries(entity).map(([entityType, entityName]) => ({ entityType, entityName })),
-  ) ?? quotaValueProblem(entity, name, value)
+  quotaEntityProblem(partsOf(entity)) ?? quotaValueProblem(entity, name, value)
 
 async function readQuotas(cluster: Cluster, which: string): Promise<Map<string, Quota>> {
   const listed = await needing(`DescribeConfigs on ${which}`, listQuotas(cluster))
@@ -46,36 +50,77 @@ async function readQuotas(cluster: Cluster, which: string): Promise<Map<string, 
   return new Map(quotas.map((quota) => [keyOf(quota), quota]))
 }
 
-/** Throws LinkError and the client's errors. */
-export async function syncQuotas(
-  scope: LinkScope,
-  { promoted, dryRun }: SyncOptions,
-): Promise<SyncResult> {
+const ONLY_HERE =
+  'it is only in this cluster, and stays in effect; if the source has removed it, remove it with "chronik quota remove"'
+
+/** A quota that can't be copied holds back no other. Throws LinkError and the client's errors. */
+export async function syncQuotas(scope: LinkScope, options: SyncOptions): Promise<SyncResult> {
   const { destination } = scope
+  const { dryRun, namesPending = false } = options
+  const isFollowed = options.promoted.length === 0
   const source = await readQuotas(scope.source, 'the source cluster')
   const present = await readQuotas(destination, 'this cluster')
   const ledger = await Ledger.read(scope, 'quota')
-  const notes: string[] = []
+  const problems: LinkProblem[] = []
+  const note = (severity: Severity, quota: Quota, message: string): void =>
+    void problems.push({ kind: 'quota', severity, name: textOf(quota), message })
   const changed: Quota[] = []
   for (const [key, quota] of source) {
     const here = present.get(key)
     if (here?.value === quota.value) continue
-    let reason = problemOf(quota)
-    if (here !== undefined && !ledger.has(itemOf(here)))
-      reason ??= `it was set to ${here.value} here`
-    if (promoted.length > 0) reason ??= 'quotas are not followed after a promotion'
-    if (reason === undefined) changed.push(quota)
-    else notes.push(`${textOf(quota)} is not copied: ${reason}`)
+    const problem = problemOf(quota)
+    if (problem !== undefined) note('error', quota, `not copied: ${problem}`)
+    else if (here !== undefined && !ledger.has(itemOf(here)))
+      note('warning', quota, `not copied: it was set to ${here.value} here`)
+    else if (!isFollowed)
+      note('warning', quota, 'not copied: quotas are not followed after a promotion')
+    else if (namesPending) note('warning', quota, PENDING)
+    else changed.push(quota)
   }
-  if (!dryRun && promoted.length === 0) {
-    const set = ({ entity, name }: Quota, value: number | null): Promise<void> =>
-      needing('AlterConfigs on this cluster', alterQuotas(destination, entity, { [name]: value }))
+  const leftOut = problems.length
+  const removed: Quota[] = []
+  for (const [key, quota] of present) {
+    if (source.has(key)) continue
+    if (isFollowed && ledger.has(itemOf(quota))) removed.push(quota)
+    else note('warning', quota, ONLY_HERE)
+  }
+  if (!dryRun && isFollowed) {
+    await options.beforeChange?.()
     await ledger.add(changed.map(itemOf))
-    for (const quota of changed) await set(quota, quota.value)
-    for (const [key, quota] of present) {
-      if (!source.has(key) && ledger.has(itemOf(quota))) await set(quota, null)
-    }
-    await ledger.keepOnly(Array.from(source.values(), itemOf))
   }
-  return { count: source.size - notes.length, notes }
+  const unset = await alter(destination, changed, { remove: false, validateOnly: dryRun })
+  const kept = await alter(destination, removed, { remove: true, validateOnly: dryRun })
+  for (const [quota, reason] of [...unset, ...kept]) note('error', quota, reason)
+  if (!dryRun && isFollowed) {
+    // A value that could not be replaced stays the link's.
+    const replaced = new Set(
+      [...changed, ...removed].filter((one) => !unset.has(one) && !kept.has(one)).map(keyOf),
+    )
+    const staying = [...present.values()].filter((one) => !replaced.has(keyOf(one)))
+    await ledger.keepOnly([...source.values(), ...staying].map(itemOf))
+  }
+  return { count: source.size - leftOut - unset.size, problems }
+}
+
+/** Returns the reasons of the refused ones. */
+async function alter(
+  cluster: Cluster,
+  quotas: readonly Quota[],
+  { remove, validateOnly }: Record<'remove' | 'validateOnly', boolean>,
+): Promise<Map<Quota, string>> {
+  const refused = new Map<Quota, string>()
+  // A request may name an entity only once, and its result is the entity's.
+  for (const same of Map.groupBy(quotas, ({ name }) => name).values()) {
+    const sent = changeInBatches(cluster, same, async (connection, some) => {
+      const entries = some.map(({ entity, name: key, value }) => ({
+        entity: partsOf(entity),
+        ops: [{ key, value, remove }],
+      }))
+      return (await connection.request(alterClientQuotas, () => ({ entries, validateOnly })))
+        .entries
+    })
+    for (const [quota, reason] of await needing('AlterConfigs on this cluster', sent))
+      refused.set(quota, reason)
+  }
+  return refused
 }

@@ -1,25 +1,33 @@
 // What the parts of a link that copy or inspect metadata are given.
 
+import type { LinkProblem } from '../../base/link-report.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import { LinkError, type LinkOptions } from '../link-types.ts'
 
 export type Clusters = Pick<LinkOptions, 'source' | 'destination'>
 
-export interface LinkScope extends Clusters, Pick<LinkOptions, 'includesTopic' | 'includesGroup'> {
+export interface LinkScope
+  extends Clusters, Pick<LinkOptions, 'includesTopic' | 'includesGroup' | 'selection'> {
   readonly sourceClusterId: string
 }
 
 export interface SyncResult {
   /** How many of the source's items are here afterwards. */
   readonly count: number
-  /** What is not copied, and why. */
-  readonly notes: readonly string[]
+  /** What differs from the source, and why. */
+  readonly problems: readonly LinkProblem[]
+  /** Why the copies would be unprotected or unreadable. It prevents a promotion, and for ACLs the start of a link. */
+  readonly refusal?: string | undefined
 }
 
 export interface SyncOptions {
   /** The topics of this source that are promoted, or being promoted. */
   readonly promoted: readonly string[]
   readonly dryRun: boolean
+  /** Names what a dry run would change as problems, because no real run will follow. */
+  readonly namesPending?: boolean
+  /** Runs after both clusters were read, which may have taken long. If it throws, nothing changes. */
+  readonly beforeChange?: () => Promise<void>
 }
 
 /** Turns a denied request into a LinkError that names the missing ACL. */
@@ -32,3 +40,6 @@ export async function needing<T>(acl: string, request: Promise<T>): Promise<T> {
     throw new LinkError(`the link's user needs an ACL that allows ${acl}`, { cause: error })
   }
 }
+
+export const PENDING =
+  'not copied, because the link has copied none of this kind; "chronik link start" does'

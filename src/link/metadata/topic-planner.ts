@@ -39,7 +39,7 @@ export class TopicPlanner {
       topics.map(({ name }) => name),
     )
     const needsTiering = [...described.values()].some(
-      (entries) => entries !== null && usesTiering(entries),
+      (entries) => Array.isArray(entries) && usesTiering(entries),
     )
     const here = {
       defaults: await this.#defaults(),
@@ -48,8 +48,8 @@ export class TopicPlanner {
     return new Map(
       Array.from(described, ([name, entries]) => {
         const translation =
-          entries === null
-            ? 'the link needs the DescribeConfigs ACL on it in the source'
+          entries instanceof KafkaError
+            ? unreadableReason(entries)
             : translateConfigs(entries, here)
         // The source's replication factor means something else here: a Raft group of two survives no failure.
         return [
@@ -66,7 +66,12 @@ export class TopicPlanner {
     if (this.#known === undefined || nowMs >= this.#known.untilMs) {
       const read = retrying(destination, { timeoutMs: destination.requestTimeoutMs }, async () => {
         const { nodes } = await destination.refresh([])
-        return Promise.all(nodes.map((node) => readTopicDefaults(destination, node)))
+        const asked = nodes.map((node) => readTopicDefaults(destination, node))
+        // A node that is down must not hold back the topics. The next reading includes it again.
+        await Promise.any(asked).catch(() => Promise.all(asked))
+        return (await Promise.allSettled(asked)).flatMap((one) =>
+          one.status === 'fulfilled' ? [one.value] : [],
+        )
       })
       const defaults = await needing('DescribeConfigs on this cluster', read)
       this.#known = { defaults, untilMs: nowMs + DEFAULTS_REUSE_MS }
@@ -74,6 +79,11 @@ export class TopicPlanner {
     return this.#known.defaults
   }
 }
+
+const unreadableReason = ({ error }: KafkaError): string =>
+  error === 'TOPIC_AUTHORIZATION_FAILED'
+    ? 'the link needs the DescribeConfigs ACL on it in the source'
+    : `the source does not return its configs (${error})`
 
 async function hasTieredStorage(destination: Cluster): Promise<boolean> {
   const configs = { 'remote.storage.enable': 'true', 'cleanup.policy': 'delete' }

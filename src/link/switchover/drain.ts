@@ -1,21 +1,21 @@
 // Copies the rest of a quiet source. It runs a link of its own, which fences a running one and checks each log against the source's, so a
 // promotion does not depend on any other process.
 
+import type { LinkProblem } from '../../base/link-report.ts'
 import { sleepBy } from '../../client/client-env.ts'
 import type { FoundOffset } from '../../client/partition-offsets.ts'
 import { LinkRun } from '../link-run.ts'
 import {
   type LinkedTopic,
-  LinkError,
   type Obstacle,
   type PromoteOptions,
   PromotionRefused,
 } from '../link-types.ts'
-import { type SourceSample, stoppedObstacle } from './source-watch.ts'
+import { groupsFailure, type SourceSample, stoppedObstacle } from './source-watch.ts'
 
 const POLL_MS = 50
 const NOTIFY_MS = 2_000
-/** Claiming the topics takes time even if nothing is left to copy. */
+/** Without progress. It outlasts an election in either cluster. */
 const TIMEOUT_MS_MIN = 15_000
 
 export class Drain {
@@ -52,19 +52,22 @@ export class Drain {
     }
   }
 
+  /** The configs that the promoted topics lack. */
+  get problems(): LinkProblem[] {
+    return this.#run.problems.all.filter(({ name }) => name !== null)
+  }
+
   async copyOffsets({ committed }: SourceSample): Promise<void> {
-    await this.#run.offsets.copy(committed, this.#run.copier.partitions)
-    const [failed] = this.groups.failed
-    if (failed === undefined) return
-    throw new LinkError(
-      `nothing was promoted, because the destination refused the offsets of group ${failed[0]}: ${failed[1]}`,
-    )
+    const { requestTimeoutMs } = this.#options.destination
+    await this.#run.offsets.copy(committed, this.#run.copier.partitions, requestTimeoutMs)
+    const { failed } = this.groups
+    if (failed.size > 0) throw groupsFailure(failed)
   }
 
   async untilEqual(ends: readonly FoundOffset[]): Promise<void> {
     const { source, timeoutMs, onWaiting } = this.#options
     const { clock, timers } = source.env
-    let progress = { bytes: 0, atMs: clock.monotonicMs() }
+    let progress = { bytes: 0, obstacles: Infinity, atMs: clock.monotonicMs() }
     for (let waitedMs = POLL_MS; ; waitedMs += POLL_MS) {
       if (this.#failure !== undefined) throw this.#failure.error
       const obstacles = ends.flatMap((end) => this.#obstacleOf(end) ?? [])
@@ -74,7 +77,10 @@ export class Drain {
       if (final.length === obstacles.length || (final.length > 0 && waitedMs >= NOTIFY_MS))
         throw new PromotionRefused(final)
       const { bytes } = this.#run.copier.copied
-      if (bytes > progress.bytes) progress = { bytes, atMs: clock.monotonicMs() }
+      if (bytes > progress.bytes || obstacles.length < progress.obstacles || this.#run.isBusy) {
+        const fewest = Math.min(obstacles.length, progress.obstacles)
+        progress = { bytes, obstacles: fewest, atMs: clock.monotonicMs() }
+      }
       if (clock.monotonicMs() - progress.atMs > Math.max(timeoutMs, TIMEOUT_MS_MIN))
         throw new PromotionRefused(obstacles)
       if (waitedMs % NOTIFY_MS === 0) onWaiting?.(obstacles)
@@ -98,7 +104,7 @@ export class Drain {
     const copy = this.#run.copier.topics.get(topic)?.partitions[partition]
     const stopped = copy && stoppedObstacle(topic, copy.state)
     if (stopped !== undefined) return stopped
-    const problem = this.#run.problemOf(topic) ?? copy?.waitingFor
+    const problem = this.#run.problemOf(topic) ?? copy?.delay
     if (problem !== undefined) return obstacle('behind', problem)
     if (copy?.isOpen !== true)
       return obstacle('behind', 'waiting for its leader in the destination')

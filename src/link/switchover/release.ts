@@ -1,6 +1,7 @@
 // Makes linked topics writable, in steps that can each be repeated: the controller fences every link and records where the copies end,
 // the leaders seal their logs with abort markers, and the controller records where the sealed logs end.
 
+import { assert } from '../../base/assert.ts'
 import {
   LinkPhase,
   type PartitionLink,
@@ -11,12 +12,13 @@ import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { byLeader, keyOf } from '../../client/partition-offsets.ts'
 import { retrying } from '../../client/retrying.ts'
-import { ErrorCode } from '../../protocol/error-codes.ts'
+import { ErrorCode, errorName, isRetriable } from '../../protocol/error-codes.ts'
 import { LinkAction, writeLinked } from '../../protocol/messages/link.ts'
 import { alterLinks, type AskedChange, describeLinks } from '../link-state.ts'
-import { type LinkedTopic, LinkError, type Promotion } from '../link-types.ts'
+import { reasonOf } from '../link-problems.ts'
+import { isOperatingError, type LinkedTopic, type Promotion } from '../link-types.ts'
 
-export type Released = Pick<Promotion, 'promoted' | 'aborted'>
+export type Released = Pick<Promotion, 'promoted' | 'aborted' | 'unfinished'>
 
 /** By `keyOf`. */
 type LogEnds = Map<string, number>
@@ -40,30 +42,22 @@ const SEAL: Step = {
   stateAt: (end, before) => ({ ...before, end, copiedEnd: Math.min(before.copiedEnd, end) }),
 }
 
-/** A topic with an unavailable partition does not hold back the others. Throws LinkError, KafkaError, RequestError. */
+/** A topic that is refused, or has an unavailable partition, does not hold back the others. Throws LinkError, KafkaError, RequestError. */
 export async function releaseTopics(
   destination: Cluster,
   chosen: readonly LinkedTopic[],
 ): Promise<Released> {
-  if (chosen.length === 0) return { promoted: [], aborted: [] }
-  await change(
-    destination,
-    chosen.map(({ name, topicId }) => ({ action: LinkAction.beginPromotion, name, topicId })),
-  )
-  const ended = await runStep(destination, chosen, END_COPY)
-  const sealed = await runStep(destination, ended.done, SEAL)
-  const left = ended.left + sealed.left
-  if (left > 0) {
-    const failure = ended.failure ?? sealed.failure
-    const reason = failure instanceof Error ? failure.message : String(failure)
-    throw new LinkError(
-      `${left} topic(s) are no longer copied, but not writable yet (${reason}): run the command again`,
-      { cause: failure },
-    )
-  }
+  const unfinished = new Map<string, string>()
+  if (chosen.length === 0) return { promoted: [], aborted: [], unfinished }
+  const begun = await change(destination, chosen, unfinished, () => ({
+    action: LinkAction.beginPromotion,
+  }))
+  const ended = await runStep(destination, begun, END_COPY, unfinished)
+  const sealed = await runStep(destination, ended, SEAL, unfinished)
   return {
-    promoted: sealed.done.map((topic) => ({ ...topic, phase: LinkPhase.promoted })),
-    aborted: sealed.done.flatMap((topic) =>
+    unfinished,
+    promoted: sealed.map((topic) => ({ ...topic, phase: LinkPhase.promoted })),
+    aborted: sealed.flatMap((topic) =>
       partitionsOf(topic).flatMap(({ index: partition, end, copiedEnd }) =>
         end > copiedEnd ? { topic: topic.name, partition, transactions: end - copiedEnd } : [],
       ),
@@ -76,33 +70,43 @@ async function runStep(
   destination: Cluster,
   chosen: readonly LinkedTopic[],
   { action, seals, stateAt }: Step,
-) {
+  unfinished: Map<string, string>,
+): Promise<LinkedTopic[]> {
   // A link may have added partitions until it was fenced, and an earlier command may have stored the ends of the copies.
   const ids = new Set(chosen.map(({ topicId }) => topicId))
   const topics = (await describeLinks(destination)).filter(({ topicId }) => ids.has(topicId))
+  assert(
+    topics.every(({ phase }) => phase !== LinkPhase.linked),
+    'a log is sealed while a link may write to it',
+  )
   const ends: LogEnds = new Map()
-  const failure = await findLogEnds(destination, topics, seals, ends).catch(
-    (error: unknown) => error,
+  const errors = new Map<string, number>()
+  const failure = await findLogEnds(destination, topics, seals, { ends, errors }).catch(
+    (error: unknown) => {
+      if (!isOperatingError(error)) throw error
+      return error
+    },
   )
   const done = topics.flatMap((topic) => {
     const partitions = new Map<number, PartitionLink>()
+    const reasons: string[] = []
     for (const before of partitionsOf(topic)) {
-      const end = ends.get(keyOf({ topic: topic.name, partition: before.index }))
-      if (end === undefined) return []
-      partitions.set(before.index, stateAt(end, before))
+      const key = keyOf({ topic: topic.name, partition: before.index })
+      const [end, code] = [ends.get(key), errors.get(key)]
+      if (end !== undefined) partitions.set(before.index, stateAt(end, before))
+      else
+        reasons.push(
+          `partition ${before.index}: ${code === undefined ? reasonOf(failure) : errorName(code)}`,
+        )
     }
-    return { ...topic, partitions }
+    if (reasons.length === 0) return { ...topic, partitions }
+    unfinished.set(topic.name, reasons.join('; '))
+    return []
   })
-  await change(
-    destination,
-    done.map(({ name, topicId, partitions }) => ({
-      action,
-      name,
-      topicId,
-      partitions: [...partitions.values()],
-    })),
-  )
-  return { done, left: topics.length - done.length, failure }
+  return change(destination, done, unfinished, ({ partitions }) => ({
+    action,
+    partitions: [...partitions.values()],
+  }))
 }
 
 function partitionsOf({ partitionCount, partitions }: LinkedTopic): PartitionLink[] {
@@ -112,17 +116,29 @@ function partitionsOf({ partitionCount, partitions }: LinkedTopic): PartitionLin
   )
 }
 
-async function change(destination: Cluster, changes: readonly AskedChange[]): Promise<void> {
-  const [refusal] = (await alterLinks(destination, changes)).values()
-  if (refusal !== undefined) throw refusal
+/** Returns the topics whose change was accepted, and adds the others to `unfinished`. */
+async function change(
+  destination: Cluster,
+  topics: readonly LinkedTopic[],
+  unfinished: Map<string, string>,
+  changeOf: (topic: LinkedTopic) => Pick<AskedChange, 'action' | 'partitions'>,
+): Promise<LinkedTopic[]> {
+  const changes = topics.map((topic) => ({
+    ...changeOf(topic),
+    name: topic.name,
+    topicId: topic.topicId,
+  }))
+  const refusals = await alterLinks(destination, changes)
+  for (const [name, { message }] of refusals) unfinished.set(name, message)
+  return topics.filter(({ name }) => !refusals.has(name))
 }
 
-/** Fills `ends` as far as it gets. */
+/** Fills `ends` as far as it gets, and `errors` with the last error code of other partitions. */
 function findLogEnds(
   destination: Cluster,
   topics: readonly LinkedTopic[],
   seals: boolean,
-  ends: LogEnds,
+  { ends, errors }: { readonly ends: LogEnds; readonly errors: Map<string, number> },
 ): Promise<void> {
   const at = seals ? 0 : WITHOUT_SEALING
   const all = topics.flatMap((link) =>
@@ -132,12 +148,14 @@ function findLogEnds(
     }),
   )
   const unanswered = () => all.filter((one) => !ends.has(keyOf(one)))
-  return retrying(destination, { timeoutMs: destination.requestTimeoutMs }, async () => {
+  return retrying(destination, { timeoutMs: destination.requestTimeoutMs }, async (progressed) => {
+    const known = ends.size
     await destination.refresh([...new Set(unanswered().map(({ topic }) => topic))])
     const led = unanswered().filter(
       ({ topic, partition }) => destination.leaderOf(topic, partition) !== undefined,
     )
-    const errors = new Map<string, number>()
+    for (const one of unanswered()) errors.set(keyOf(one), ErrorCode.LEADER_NOT_AVAILABLE)
+    for (const one of led) errors.delete(keyOf(one))
     const requests = Array.from(await byLeader(destination, led), async ([node, writes]) => {
       const connection = await destination.connectionTo(node)
       const { results } = await connection.request(writeLinked, () => ({ writes }))
@@ -151,12 +169,13 @@ function findLogEnds(
       }
     })
     await Promise.allSettled(requests)
+    if (ends.size > known) progressed()
     await Promise.all(requests)
-    const [left] = unanswered()
-    if (left === undefined) return
-    throw new KafkaError(
-      errors.get(keyOf(left)) ?? ErrorCode.LEADER_NOT_AVAILABLE,
-      `${left.topic}-${left.partition}`,
+    // A partition that is refused for good must not end the wait for another one's election.
+    const codes = unanswered().map(
+      (one) => errors.get(keyOf(one)) ?? ErrorCode.UNKNOWN_SERVER_ERROR,
     )
+    const code = codes.find((one) => isRetriable(one)) ?? codes[0]
+    if (code !== undefined) throw new KafkaError(code, 'log ends of linked partitions')
   })
 }

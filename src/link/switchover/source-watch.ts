@@ -1,15 +1,17 @@
 // Finds out whether the source's topics are still in use, by comparing samples of their end offsets and group offsets.
 
-import type { PartitionLink } from '../../base/topic-link.ts'
-import { allCommitted, type CommittedOfGroup, UNSTABLE_OFFSET } from '../../client/all-offsets.ts'
+import { isStoppedForGood, type PartitionLink } from '../../base/topic-link.ts'
+import { visibleText } from '../../base/visible-text.ts'
+import { type CommittedOfGroup, UNSTABLE_OFFSET } from '../../client/all-offsets.ts'
 import { sleepBy } from '../../client/client-env.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import { Coordinator } from '../../client/coordinator.ts'
 import { describeGroupsAt } from '../../client/group-descriptions.ts'
 import { findOffsets, type FoundOffset, keyOf } from '../../client/partition-offsets.ts'
 import { retrying } from '../../client/retrying.ts'
-import { isStoppedForGood, STOPPED_ADVICE } from '../copy/partition-copy.ts'
+import { STOPPED_ADVICE } from '../copy/partition-copy.ts'
 import { COMPACTED_UNREAD } from '../copy/source-cursor.ts'
+import { readAllGroups } from '../copy/source-groups.ts'
 import {
   isSameTopic,
   readSourceTopics,
@@ -17,12 +19,18 @@ import {
   TOPIC_MISSING,
   TOPIC_RECREATED,
 } from '../copy/source-topics.ts'
+import { mapConcurrently } from '../inspect/batch-reader.ts'
 import {
   type LinkedTopic,
+  LinkError,
   type Obstacle,
   type PromoteOptions,
   PromotionRefused,
 } from '../link-types.ts'
+
+/** What a round counts for at least. */
+const PAUSE_MS_MIN = 100
+const GROUPS_AT_ONCE = 100
 
 export interface SourceSample {
   /** The high watermarks of all partitions. */
@@ -46,38 +54,43 @@ export class SourceWatch {
 
   async untilQuiet(): Promise<SourceSample> {
     const { source, quietMs, timeoutMs, onWaiting } = this.#options
-    const { clock, timers } = source.env
-    const deadlineMs = clock.monotonicMs() + timeoutMs
-    for (let before = await this.sample(); ;) {
+    const { timers } = source.env
+    let before = await this.sample()
+    // Only the pauses count, because a sample takes longer with more groups and partitions.
+    for (let waitedMs = 0; ;) {
+      waitedMs += Math.max(quietMs, PAUSE_MS_MIN)
       await sleepBy(timers, quietMs)
       const after = await this.sample()
       const changes = this.compare(before, after)
       const obstacles = changes.length > 0 ? changes : await this.#unfinishedReaders(after)
       if (obstacles.length === 0) return after
-      if (clock.monotonicMs() >= deadlineMs) throw new PromotionRefused(obstacles)
+      if (waitedMs >= timeoutMs) throw new PromotionRefused(obstacles)
       onWaiting?.(obstacles)
       before = after
     }
   }
 
-  sample(): Promise<SourceSample> {
+  async sample(): Promise<SourceSample> {
     const { source, includesGroup, copiesGroups = true } = this.#options
     const names = new Set(this.#links.map(({ name }) => name))
-    return retrying(source, { timeoutMs: source.requestTimeoutMs }, async () => {
-      const all = copiesGroups ? await allCommitted(source, { requireStable: true }) : []
-      const committed = all
-        .filter(({ group }) => includesGroup(group))
-        .map((group) => ({ ...group, topics: group.topics.filter(({ name }) => names.has(name)) }))
-      const places = await this.#partitions()
-      const ends = await findOffsets(source, places)
-      const stableEnds = await findOffsets(
-        source,
-        places,
-        source.requestTimeoutMs,
-        'read_committed',
-      )
-      return { ends, stableEnds, committed }
-    })
+    const all = copiesGroups ? await this.#committed() : []
+    const committed = all
+      .filter(({ group }) => includesGroup(group))
+      .map((group) => ({ ...group, topics: group.topics.filter(({ name }) => names.has(name)) }))
+    const places = await retrying(source, { timeoutMs: source.requestTimeoutMs }, () =>
+      this.#partitions(),
+    )
+    const ends = await findOffsets(source, places)
+    const stableEnds = await findOffsets(source, places, source.requestTimeoutMs, 'read_committed')
+    return { ends, stableEnds, committed }
+  }
+
+  /** Names every group whose offsets can't be read. */
+  async #committed(): Promise<CommittedOfGroup[]> {
+    const { source } = this.#options
+    const { committed, unreadable } = await readAllGroups(source, { requireStable: true })
+    if (unreadable.size > 0) throw groupsFailure(unreadable)
+    return committed
   }
 
   /** What shows that the source was in use between two samples. */
@@ -120,8 +133,8 @@ export class SourceWatch {
   async #unfinishedReaders(sample: SourceSample): Promise<Obstacle[]> {
     const ends = new Map(sample.ends.map((end) => [keyOf(end), end.offset]))
     const behind = offsetsOf(sample).filter((one) => one.offset < (ends.get(keyOf(one)) ?? 0))
-    const byGroup = Array.from(
-      Map.groupBy(behind, ({ group }) => group),
+    const byGroup = await mapConcurrently(
+      [...Map.groupBy(behind, ({ group }) => group)],
       async ([group, places]) => {
         const assigned = await this.#assignedIn(group)
         const message = `group ${group} is still reading in the source: stop its members`
@@ -129,8 +142,9 @@ export class SourceWatch {
           .filter((place) => assigned.has(keyOf(place)))
           .map(({ topic, partition }) => ({ kind: 'consumed' as const, topic, partition, message }))
       },
+      GROUPS_AT_ONCE,
     )
-    return (await Promise.all(byGroup)).flat()
+    return byGroup.flat()
   }
 
   /** By `keyOf`. Empty for a group that is gone, or of a type that the client can't describe. */
@@ -158,16 +172,29 @@ export class SourceWatch {
   }
 }
 
+/** `failed`: the reasons by group id. */
+export function groupsFailure(failed: ReadonlyMap<string, string>): LinkError {
+  const lines = Array.from(
+    Map.groupBy(failed, ([, reason]) => reason),
+    ([reason, same]) => `  ${same.map(([group]) => visibleText(group)).join(', ')}: ${reason}`,
+  )
+  const title =
+    'nothing was promoted, because the offsets of these groups could not be copied (--skip groups leaves all groups out):'
+  return new LinkError([title, ...lines].join('\n'))
+}
+
 /** What no waiting removes, as far as the stored state and the source's metadata show it. */
 export function lastingObstacles(
   link: LinkedTopic,
-  { clusterId, topics }: SourceTopics,
+  { clusterId, topics, unreadable }: SourceTopics,
 ): Obstacle[] {
   const { name: topic, sourceClusterId } = link
   if (sourceClusterId !== clusterId) {
     const message = `it is linked to cluster ${sourceClusterId}, but the given source is cluster ${clusterId}`
     return [{ kind: 'not-linked', topic, partition: null, message }]
   }
+  const reason = unreadable.get(topic)
+  if (reason !== undefined) return [{ kind: 'behind', topic, partition: null, message: reason }]
   const info = topics.get(topic)
   if (info === undefined || !isSameTopic(link.sourceTopicId, info)) {
     const message = `${info === undefined ? TOPIC_MISSING : TOPIC_RECREATED}. ${STOPPED_ADVICE}`

@@ -8,13 +8,21 @@ import { alterLinksApi, commitLinkedOffsets, describeLinksApi, writeLinked } fro
 
 const APIS: readonly AnyApi[] = [describeLinksApi, alterLinksApi, writeLinked, commitLinkedOffsets]
 
+/** The tagged fields of level 15, as they read where they were not sent. */
+const isAbsentReport = (name: string, field: unknown): boolean =>
+  (name === 'report' && field === null) || (name === 'reports' && JSON.stringify(field) === '[]')
+
 test('the link APIs keep their keys and their bytes', () => {
   const text = readFileSync(new URL('fixtures/link-v0.json', import.meta.url), 'utf8')
   const fixtures = JSON.parse(text) as Record<string, [base64: string, value: unknown]>
   for (const api of APIS) {
     for (const kind of ['request', 'response'] as const) {
       const [base64, value] = fixtures[`${api.key} ${kind}`]!
-      assert.deepEqual(api[kind].decode(Buffer.from(base64, 'base64'), 0), value)
+      const decoded = api[kind].decode(Buffer.from(base64, 'base64'), 0)
+      const withoutReports = JSON.stringify(decoded, (name, field: unknown) =>
+        isAbsentReport(name, field) ? undefined : field,
+      )
+      assert.deepEqual(JSON.parse(withoutReports), JSON.parse(JSON.stringify(value)))
     }
   }
 })

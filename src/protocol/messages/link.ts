@@ -48,6 +48,29 @@ export const TOPIC_LINK_FIELDS = [
   field('createdAtMs', int64, { tag: 0, default: -1 }),
 ] as const
 
+/** `ReportedProblem`s. */
+const PROBLEMS = field(
+  'problems',
+  array(
+    struct([
+      field('kind', string),
+      field('severity', string),
+      field('message', string),
+      field('names', array(string)),
+      field('count', int32),
+    ]),
+  ),
+)
+
+/** A `LinkReport`. The metadata log stores it in this form too. */
+export const LINK_REPORT_FIELDS = [
+  field('sourceClusterId', string),
+  field('selection', string),
+  field('reportedAtMs', int64),
+  field('leaseMs', int32),
+  PROBLEMS,
+] as const
+
 const THROTTLE = field('throttleTimeMs', int32, { default: 0 })
 const ERROR = [field('errorCode', int16), field('errorMessage', nullable(string))] as const
 
@@ -62,6 +85,7 @@ export const describeLinksApi = api({
       'topics',
       array(struct([field('name', string), field('partitionCount', int32), ...TOPIC_LINK_FIELDS])),
     ),
+    field('reports', array(struct(LINK_REPORT_FIELDS)), { tag: 0 }),
   ]),
 })
 
@@ -79,6 +103,8 @@ export const LinkAction = {
   finishPromotion: 5,
   /** Stores the `copiedEnd` of `partitions`, before their logs are sealed. The first value stays. */
   endCopy: 6,
+  /** Replaces the `report` of a link process, from feature level 15 on. It names no topic. */
+  reportProblems: 7,
 } as const
 
 /** Each action reads only the fields that it needs. */
@@ -97,6 +123,10 @@ const linkChange = struct([
   /** A duration, so that the link's clock does not matter; -1: not known. */
   field('lagMs', int64),
   field('partitions', array(partitionLink)),
+  field('report', nullable(struct([field('selection', string), PROBLEMS])), {
+    tag: 0,
+    default: null,
+  }),
 ])
 
 export const alterLinksApi = api({

@@ -1,9 +1,11 @@
 // Test support: two simulated clusters with a link between them, and dumps of their logs.
 
+import { currentProblems } from '../../base/link-report.ts'
 import { AbortedFilter } from '../../client/aborted-filter.ts'
 import { describeConfig } from '../../client/admin-configs.ts'
 import { KafkaError, throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
+import type { BrokerConnection } from '../../client/connection.ts'
 import { type Isolation, ISOLATION_CODES } from '../../client/consumer-options.ts'
 import { Coordinator } from '../../client/coordinator.ts'
 import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../client/group-offsets.ts'
@@ -11,9 +13,10 @@ import { byLeader, findOffsets, type TopicPartition } from '../../client/partiti
 import { retrying } from '../../client/retrying.ts'
 import type { Env } from '../../env/env.ts'
 import { LinkRun } from '../../link/link-run.ts'
-import { describeLinks } from '../../link/link-state.ts'
+import { describeLinks, readLinkStates } from '../../link/link-state.ts'
 import type { LinkedTopic, PromoteOptions, TopicPlan } from '../../link/link-types.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { AnyApi, RequestOf, ResponseOf } from '../../protocol/message.ts'
 import { fetch } from '../../protocol/messages/fetch.ts'
 import { produce } from '../../protocol/messages/produce.ts'
 import * as header from '../../records/batch-header.ts'
@@ -181,6 +184,33 @@ export async function committedAt(
     ?.offset
 }
 
+/** Changes what this client receives for one API. */
+export function rewriteResponses<Api extends AnyApi>(
+  client: Cluster,
+  api: Api,
+  rewrite: (response: ResponseOf<Api>, request: RequestOf<Api>) => ResponseOf<Api>,
+): void {
+  type Request = (
+    asked: Api,
+    build: (version: number) => RequestOf<Api>,
+    options?: object,
+  ) => Promise<ResponseOf<Api>>
+  const connectionTo = client.connectionTo.bind(client)
+  const wrapped = new WeakSet<BrokerConnection>()
+  client.connectionTo = async (...args) => {
+    const connection = await connectionTo(...args)
+    if (wrapped.has(connection)) return connection
+    wrapped.add(connection)
+    const send = connection.request.bind(connection) as unknown as Request
+    const request: Request = async (asked, build, options) => {
+      let sent: RequestOf<Api> | undefined
+      const response = await send(asked, (version) => (sent = build(version)), options)
+      return asked === api ? rewrite(response, sent!) : response
+    }
+    return Object.assign(connection, { request })
+  }
+}
+
 export class LinkedClusters {
   readonly source: SimCluster
   readonly destination: SimCluster
@@ -240,6 +270,14 @@ export class LinkedClusters {
     const { host } = this.link()
     await this.source.pass(ms)
     host.kill()
+  }
+
+  /** The severity, the kind and the names of each problem that the status shows. */
+  async problems(): Promise<string[]> {
+    const { topics, reports } = await this.settle(readLinkStates(this.to))
+    return currentProblems(reports, topics, this.to.env.clock.nowMs()).map(
+      ({ severity, kind, names }) => [severity, kind, ...names].join(' '),
+    )
   }
 
   async stateOf(topic: string): Promise<LinkedTopic> {

@@ -70,6 +70,7 @@ type Later =
   | 'tier'
   | 'bucketLease'
   | 'topicLink'
+  | 'linkReport'
   | 'groupConfig'
 
 /** By type, so that none is forgotten. */
@@ -132,6 +133,7 @@ const laterParts: readonly string[] = [
   'members',
   'removedMembers',
   'links',
+  'linkReports',
   'tiers',
   'formerManifests',
   'bucketLease',

@@ -43,6 +43,7 @@ import { copyOf, restoreOf } from '../../../src/server/testing/restored.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 import { initialized, transact, valuesOf } from '../../../src/server/testing/transaction-script.ts'
 import { replace } from '../replace.ts'
+import './partial-failures.ts'
 
 const A = { topic: 'a', partition: 0 }
 const TOPIC_A = { type: 'topic', name: 'a' } as const
@@ -429,7 +430,7 @@ test('a group that the user may not describe is reported, and holds back only th
   )
   assert.match(run.progress.skippedGroups.get('hidden')!, /lacks the Describe ACL/)
   assert.equal(await settle(committedAt(to, 'g', A)), 1)
-  await assert.rejects(settle(promote(pair.process())), /offsets of group hidden/)
+  await assert.rejects(settle(promote(pair.process())), /hidden: the link's user lacks/)
   assert.equal((await settle(promote(pair.process({ copiesGroups: false })))).promoted.length, 1)
 })
 

@@ -1,6 +1,7 @@
 // Linked topics, from this node's metadata.
 
 import { Turns } from '../../../env/turns.ts'
+import { visibleProblems } from '../../../security/link-problems.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
 import type { Handlers } from '../here.ts'
 import { LINK_PROBLEMS_MAX, type linkOperations } from '../operations/links.ts'
@@ -18,6 +19,10 @@ export const linkHandlers: Handlers<typeof linkOperations> = {
       topics.push({ ...status, problems: status.problems.slice(0, LINK_PROBLEMS_MAX) })
       await turns.take(status.partitions)
     }
-    return { topics, next, total }
+    const problems = visibleProblems(links.problems(), may).map((one) => ({
+      ...one,
+      names: [...one.names],
+    }))
+    return { topics, next, total, problems }
   },
 }

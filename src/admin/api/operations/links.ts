@@ -35,12 +35,36 @@ const linkRow = named(
   }),
 )
 
+const problemRow = named(
+  'LinkProblem',
+  z.strictObject({
+    sourceClusterId: z.string(),
+    kind: about('`topic`, `config`, `group`, `acl`, `quota` or `schema`.', z.string()),
+    severity: about(
+      '`error` if something is missing or stale here; `warning` if it differs from the source by design.',
+      z.string(),
+    ),
+    message: z.string(),
+    names: about('The first of the affected items.', z.array(z.string())),
+    count: about(
+      'The number of affected items; 0 if the problem concerns all of its kind.',
+      whole(),
+    ),
+  }),
+)
+
 export const linkOperations = {
   links: {
     method: 'GET',
     path: '/links',
     quota: 'request',
-    needs: { each: { topic: [AclOperation.describe] } },
+    needs: {
+      each: {
+        topic: [AclOperation.describe],
+        group: [AclOperation.describe],
+        cluster: [AclOperation.describe, AclOperation.describeConfigs],
+      },
+    },
     subject: 'Topics',
     summary: 'Lists linked and promoted topics with their lag, sorted by name',
     query: z.strictObject({
@@ -54,6 +78,10 @@ export const linkOperations = {
       topics: z.array(linkRow),
       next: next(),
       total: about('The number of topics on all pages.', whole()),
+      problems: about(
+        'What the link processes could not copy; the same on every page.',
+        z.array(problemRow),
+      ),
     }),
   },
 } as const satisfies Readonly<Record<string, Operation>>

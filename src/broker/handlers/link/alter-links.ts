@@ -55,6 +55,7 @@ function isAllowed(
   { action, name }: LinkChange,
 ): boolean {
   const { write, create } = AclOperation
+  if (action === LinkAction.reportProblems) return true
   if (!authorizer.allows(context, write, AclResource.topic, name)) return false
   return (
     action !== LinkAction.create ||

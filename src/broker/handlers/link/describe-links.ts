@@ -4,6 +4,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { describeLinksApi } from '../../../protocol/messages/link.ts'
 import { quietly } from '../../../security/authorizer.ts'
+import { visibleProblems } from '../../../security/link-problems.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
@@ -22,7 +23,7 @@ export function describeLinksHandler(
     failed,
     async handle(context: RequestContext, request) {
       if (!(await catchUp())) return failed(request, ErrorCode.REQUEST_TIMED_OUT)
-      const { links, topicsById } = services.controller.image
+      const { links, linkReports, topicsById } = services.controller.image
       const authorizer = quietly(services.authorizer)
       const topics = [...links].flatMap(([topicId, link]) => {
         const { name, partitions: all } = topicsById.get(topicId)!
@@ -30,7 +31,13 @@ export function describeLinksHandler(
         const partitions = request.includePartitions ? [...link.partitions.values()] : []
         return [{ ...link, name, topicId, partitionCount: all.length, partitions }]
       })
-      return { errorCode: ErrorCode.NONE, topics }
+      const reports = Array.from(linkReports.values(), (report) => ({
+        ...report,
+        problems: visibleProblems(report.problems, (operation, resource, name) =>
+          authorizer.allows(context, operation, resource, name),
+        ),
+      }))
+      return { errorCode: ErrorCode.NONE, topics, reports }
     },
   }
 }

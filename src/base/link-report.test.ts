@@ -1,0 +1,32 @@
+// A link's report stays within its limit whatever the source holds, and counts what it does not name.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import {
+  type LinkProblem,
+  PROBLEM_KINDS,
+  REPORT_LENGTH_MAX,
+  reportLength,
+  SEVERITIES,
+  summarize,
+} from './link-report.ts'
+
+test('the longest report fits, counts every item, and names some of each kind', () => {
+  const problems = PROBLEM_KINDS.flatMap((kind) =>
+    SEVERITIES.flatMap((severity) =>
+      Array.from({ length: 300 }, (_, i): LinkProblem => ({
+        kind,
+        severity,
+        name: `${i}`.padEnd(i % 2 === 0 ? 900 : 90, 'n'),
+        message: `${i % 20}`.padEnd(900, 'm'),
+      })),
+    ),
+  )
+  const report = summarize(problems)
+  assert.ok(reportLength(report) <= REPORT_LENGTH_MAX)
+  assert.equal(
+    report.reduce((sum, { count }) => sum + count, 0),
+    problems.length,
+  )
+  assert.ok(report.every(({ names }) => names.length > 0))
+})

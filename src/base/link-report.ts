@@ -1,0 +1,143 @@
+// What a link process could not copy, as the destination's metadata holds it (decision 0057).
+
+import { isLinked, type TopicLink } from './topic-link.ts'
+
+/** The names are stored. */
+export const PROBLEM_KINDS = ['topic', 'config', 'group', 'acl', 'quota', 'schema'] as const
+export type ProblemKind = (typeof PROBLEM_KINDS)[number]
+
+/** `error`: something is missing or stale here. `warning`: it differs from the source by design. The names are stored. */
+export const SEVERITIES = ['error', 'warning'] as const
+export type Severity = (typeof SEVERITIES)[number]
+
+export interface LinkProblem {
+  readonly kind: ProblemKind
+  readonly severity: Severity
+  /** Of the topic (also for a config), group, ACL, quota or subject; null: the problem concerns all of its kind. */
+  readonly name: string | null
+  readonly message: string
+}
+
+/** Problems that differ only in their names. A later version may store other kinds and severities. */
+export interface ReportedProblem {
+  readonly kind: string
+  readonly severity: string
+  readonly message: string
+  /** As many as fit. */
+  readonly names: readonly string[]
+  /** The number of items, named or not; 0: the problem concerns all of its kind. */
+  readonly count: number
+}
+
+export interface LinkReport {
+  readonly sourceClusterId: string
+  /** Identifies the link's choice of topics. A report replaces the one with the same source and selection. */
+  readonly selection: string
+  /** By the controller's clock. */
+  readonly reportedAtMs: number
+  /** The next report is due within this time; 0: the process has ended. */
+  readonly leaseMs: number
+  readonly problems: readonly ReportedProblem[]
+}
+
+export interface SourceProblem extends ReportedProblem {
+  readonly sourceClusterId: string
+}
+
+export const LINK_REPORTS_MAX = 32
+/** Of all texts in one report. The limits below keep a link within it. */
+export const REPORT_LENGTH_MAX = 200_000
+/** These hold for each combination of kind and severity. */
+const MESSAGES_MAX = 10
+const NAMES_LENGTH_MAX = 10_000
+const TEXT_LENGTH_MAX = 500
+const OTHER_REASONS = "other reasons, which the link's log gives"
+
+/** How people are told of each kind. */
+export const KIND_TITLES: Readonly<Record<string, string>> = {
+  topic: 'topics',
+  config: 'topic configs',
+  group: 'group offsets',
+  acl: 'ACLs',
+  quota: 'quotas',
+  schema: 'schemas',
+} satisfies Record<ProblemKind, string>
+
+export const reportKey = (report: Pick<LinkReport, 'sourceClusterId' | 'selection'>): string =>
+  JSON.stringify([report.sourceClusterId, report.selection])
+
+export const isLive = ({ reportedAtMs, leaseMs }: LinkReport, nowMs: number): boolean =>
+  nowMs < reportedAtMs + leaseMs
+
+export const cutToLength = (text: string, lengthMax: number): string =>
+  text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1).toWellFormed()}…`
+
+/** Errors first. Every problem is counted, and many of one kind do not displace those of another. */
+export function summarize(problems: readonly LinkProblem[]): ReportedProblem[] {
+  return SEVERITIES.flatMap((severity) =>
+    PROBLEM_KINDS.flatMap((kind) => {
+      const own = problems.filter((one) => one.kind === kind && one.severity === severity)
+      const general = own.filter(({ name }) => name === null)
+      const groups = [general, own.filter(({ name }) => name !== null)].flatMap((some) => [
+        ...Map.groupBy(some, ({ message }) => cutToLength(message, TEXT_LENGTH_MAX)),
+      ])
+      const others = groups.splice(MESSAGES_MAX).flatMap(([, same]) => same)
+      if (others.length > 0) groups.push([OTHER_REASONS, others])
+      return groups.map(([message, same]) => {
+        const all = [...new Set(same.flatMap(({ name }) => name ?? []))].toSorted()
+        const names = leading(all, NAMES_LENGTH_MAX / groups.length)
+        return { kind, severity, message, names, count: all.length }
+      })
+    }),
+  )
+}
+
+function leading(names: readonly string[], lengthMax: number): string[] {
+  const kept: string[] = []
+  let length = 0
+  for (const name of names) {
+    const text = cutToLength(name, TEXT_LENGTH_MAX)
+    length += text.length + 1
+    if (length > lengthMax) break
+    kept.push(text)
+  }
+  return kept
+}
+
+export const reportLength = (problems: readonly ReportedProblem[]): number =>
+  problems
+    .flatMap(({ kind, severity, message, names }) => [kind, severity, message, ...names])
+    .reduce((sum, { length }) => sum + length + 1, 0)
+
+/** The problems of the links that are running, and the last known ones of sources that still have linked topics. */
+export function currentProblems(
+  reports: Iterable<LinkReport>,
+  links: Iterable<Pick<TopicLink, 'phase' | 'sourceClusterId'>>,
+  nowMs: number,
+): SourceProblem[] {
+  const sources = new Set<string>()
+  for (const link of links) if (isLinked(link)) sources.add(link.sourceClusterId)
+  return problemsIn(
+    [...reports].filter((report) => sources.has(report.sourceClusterId) || isLive(report, nowMs)),
+  )
+}
+
+/** Errors first. Two links of one source may report the same problem, which is listed once. */
+export function problemsIn(reports: readonly LinkReport[]): SourceProblem[] {
+  const all = reports.flatMap(({ sourceClusterId, problems }) =>
+    problems.map((problem) => ({ sourceClusterId, ...problem })),
+  )
+  const distinct = new Map(all.map((problem) => [JSON.stringify(problem), problem]))
+  const rank = ({ severity }: SourceProblem): number => Number(severity !== 'error')
+  return [...distinct.values()].toSorted((a, b) => rank(a) - rank(b))
+}
+
+/** The sources of these topics for which no link process has stored a report. */
+export function unreportedSources(
+  links: readonly Pick<TopicLink, 'sourceClusterId'>[],
+  reports: readonly LinkReport[],
+): string[] {
+  const sources = new Set(links.map(({ sourceClusterId }) => sourceClusterId))
+  for (const { sourceClusterId } of reports) sources.delete(sourceClusterId)
+  return [...sources]
+}

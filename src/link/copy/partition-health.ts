@@ -1,0 +1,71 @@
+// Tells which partitions of a link have been unreadable or unwritable for longer than an election takes. Times are on the monotonic clock.
+
+import type { LinkOptions } from '../link-types.ts'
+import type { PartitionCopy } from './partition-copy.ts'
+
+/** An election takes less. */
+const FAILING_MS = 10_000
+/** For a source that neither responds nor is known to be down. */
+const SILENT_MS = 60_000
+
+interface ReadState {
+  readonly nowMs: number
+  /** False: the link does not ask for the partition. */
+  readonly isFetched: boolean
+  /** The rate limit or full queues delay all fetches. */
+  readonly isThrottled: boolean
+}
+
+export class PartitionHealth {
+  readonly #clusters: Pick<LinkOptions, 'source' | 'destination'>
+  readonly #writeFailures = new WeakMap<PartitionCopy, { sinceMs: number; reason: string }>()
+  readonly #leaderlessSinceMs = new WeakMap<PartitionCopy, number>()
+  readonly #fetchedSinceMs = new WeakMap<PartitionCopy, number>()
+
+  constructor(clusters: Pick<LinkOptions, 'source' | 'destination'>) {
+    this.#clusters = clusters
+  }
+
+  written(partition: PartitionCopy): void {
+    this.#writeFailures.delete(partition)
+  }
+
+  refused(partition: PartitionCopy, reason: string, nowMs: number): void {
+    const sinceMs = this.#writeFailures.get(partition)?.sinceMs ?? nowMs
+    this.#writeFailures.set(partition, { sinceMs, reason })
+  }
+
+  /** Whether its last write failed, or could not be sent. */
+  isWriteFailing(partition: PartitionCopy, nowMs: number): boolean {
+    const leader = this.#clusters.destination.leaderOf(partition.topic, partition.partition)
+    if (partition.isReady && leader === undefined)
+      this.refused(partition, 'it has no leader', nowMs)
+    return this.#writeFailures.has(partition)
+  }
+
+  whyUnwritable(partition: PartitionCopy, nowMs: number): string | undefined {
+    const failure = this.#writeFailures.get(partition)
+    if (failure === undefined || nowMs - failure.sinceMs < FAILING_MS) return undefined
+    return `this cluster does not take its records (${failure.reason})`
+  }
+
+  whyUnreadable(
+    partition: PartitionCopy,
+    { nowMs, isFetched, isThrottled }: ReadState,
+  ): string | undefined {
+    const leader = this.#clusters.source.leaderOf(partition.topic, partition.partition)
+    /** For how long the condition has held without a successful fetch. */
+    const heldMs = (times: WeakMap<PartitionCopy, number>, holds: boolean): number => {
+      const sinceMs = holds ? (times.get(partition) ?? nowMs) : nowMs
+      times.set(partition, sinceMs)
+      return nowMs - Math.max(sinceMs, partition.confirmedMs)
+    }
+    const leaderlessMs = heldMs(this.#leaderlessSinceMs, isFetched && leader === undefined)
+    const silentMs = heldMs(this.#fetchedSinceMs, isFetched && !isThrottled)
+    if (!isFetched) return undefined
+    if (leaderlessMs >= FAILING_MS) return 'it has no reachable leader in the source'
+    if (nowMs - (partition.failingSinceMs ?? nowMs) >= FAILING_MS)
+      return "the source refuses to return its records; the link's log has the error"
+    return silentMs >= SILENT_MS ? 'the source does not respond to its fetches' : undefined
+  }
+}

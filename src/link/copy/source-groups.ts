@@ -1,0 +1,43 @@
+// Reads the offsets of all groups of the source for a command that needs the whole picture.
+
+import { allCommitted, type CommittedOfGroup } from '../../client/all-offsets.ts'
+import { isTransient } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { retrying } from '../../client/retrying.ts'
+import { unreadableReason } from './offset-copier.ts'
+
+export interface SourceGroups {
+  readonly committed: CommittedOfGroup[]
+  /** The reasons by group id. */
+  readonly unreadable: ReadonlyMap<string, string>
+}
+
+/** Waits for coordinators that are moving. Throws the client's errors if the groups can't all be listed. */
+export async function readAllGroups(
+  source: Cluster,
+  { requireStable = false } = {},
+): Promise<SourceGroups> {
+  let partial: SourceGroups | undefined
+  const attempt = async (): Promise<SourceGroups> => {
+    const failures = new Map<string | null, unknown>()
+    partial = undefined
+    const committed = await allCommitted(source, {
+      requireStable,
+      onFailure: (group, error) => failures.set(group, error),
+    })
+    if (failures.has(null)) throw failures.get(null)
+    const unreadable = new Map(
+      Array.from(failures, ([group, error]) => [group!, unreadableReason(error)]),
+    )
+    const transient = [...failures.values()].find(isTransient)
+    if (transient === undefined) return { committed, unreadable }
+    partial = { committed, unreadable }
+    throw transient
+  }
+  return retrying(source, { timeoutMs: source.requestTimeoutMs }, attempt).catch(
+    (error: unknown) => {
+      if (partial === undefined) throw error
+      return partial
+    },
+  )
+}

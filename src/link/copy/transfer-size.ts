@@ -1,0 +1,37 @@
+// Sizes a link's fetches or writes so that each takes a few seconds at most. On a slow network a full-sized one would delay the other
+// partitions in it, and with them the lag, the group offsets and a promotion.
+
+const BYTES_FIRST = 1024 * 1024
+const BYTES_MIN = 128 * 1024
+/** A transfer that takes less doubles the size, and one that takes more than `SLOW_MS` halves it. */
+const FAST_MS = 1_500
+const SLOW_MS = 4_000
+
+export class TransferSize {
+  readonly #bytesMax: number
+  #bytes = BYTES_FIRST
+  /** The transfer that has just ended. */
+  #current = { askedMs: -Infinity, bytes: 0, isJudged: true }
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax
+  }
+
+  get bytes(): number {
+    return Math.min(this.#bytes, this.#bytesMax)
+  }
+
+  /** All or a part of the transfer whose request was sent at `askedMs`. */
+  observe(bytes: number, askedMs: number, nowMs: number): void {
+    if (askedMs === -Infinity) return
+    if (askedMs !== this.#current.askedMs) this.#current = { askedMs, bytes: 0, isJudged: false }
+    const current = this.#current
+    current.bytes += bytes
+    // A small transfer says nothing about the bandwidth.
+    if (current.isJudged || current.bytes < this.bytes / 4) return
+    current.isJudged = true
+    const tookMs = nowMs - askedMs
+    if (tookMs < FAST_MS) this.#bytes = Math.min(2 * this.#bytes, this.#bytesMax)
+    else if (tookMs > SLOW_MS) this.#bytes = Math.max(Math.ceil(this.#bytes / 2), BYTES_MIN)
+  }
+}

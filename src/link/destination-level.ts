@@ -1,0 +1,26 @@
+// The destination's feature level, as far as it decides what a link may send. A level never falls.
+
+import { Level } from '../base/format-level.ts'
+import type { Cluster } from '../client/cluster.ts'
+import { levelOfCluster } from '../restore/required-level.ts'
+
+const LAST_RELEVANT = Math.max(Level.LINK_REPORTS, Level.WIDE_BATCH_HEADERS)
+
+export class DestinationLevel {
+  readonly #destination: Cluster
+  #level: number = Level.LINK
+
+  constructor(destination: Cluster) {
+    this.#destination = destination
+  }
+
+  has(level: number): boolean {
+    return this.#level >= level
+  }
+
+  /** Throws KafkaError, RequestError. */
+  async refresh(): Promise<void> {
+    if (!this.has(LAST_RELEVANT))
+      this.#level = Math.max(this.#level, await levelOfCluster(this.#destination))
+  }
+}

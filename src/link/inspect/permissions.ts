@@ -1,0 +1,46 @@
+// Whether the destination would authorize a link's writes. The requests name a topic id that no topic has, so they change nothing.
+
+import { atController } from '../../client/admin-topics.ts'
+import { throwIfError } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { commitLinkedOffsets, LinkAction } from '../../protocol/messages/link.ts'
+import { ZERO_UUID } from '../../protocol/schema.ts'
+import { alterLinks } from '../link-state.ts'
+import { mapConcurrently } from './batch-reader.ts'
+
+const GROUPS_AT_ONCE = 100
+
+/** Those that lack the Write ACL. Throws LinkError without Alter on the cluster, and the client's errors. */
+export async function unwritableTopics(
+  destination: Cluster,
+  names: readonly string[],
+): Promise<string[]> {
+  const refusals = await alterLinks(
+    destination,
+    names.map((name) => ({ action: LinkAction.claim, name })),
+  )
+  return names.filter((name) => refusals.get(name)?.code === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+}
+
+/** Those that lack the Read ACL. Throws the client's errors. */
+export async function unwritableGroups(
+  destination: Cluster,
+  groupIds: readonly string[],
+): Promise<string[]> {
+  const offsets = [{ topicId: ZERO_UUID, partition: 0, generation: 0, offset: 0, metadata: null }]
+  const isDenied = (groupId: string): Promise<boolean> =>
+    atController(destination, true, async (connection) => {
+      const { results } = await connection.request(commitLinkedOffsets, () => ({
+        groupId,
+        isShareGroup: false,
+        offsets,
+      }))
+      const { errorCode } = results[0]!
+      if (errorCode === ErrorCode.GROUP_AUTHORIZATION_FAILED) return true
+      if (errorCode !== ErrorCode.FENCED_STATE_EPOCH) throwIfError(errorCode, `group ${groupId}`)
+      return false
+    })
+  const denied = await mapConcurrently(groupIds, isDenied, GROUPS_AT_ONCE)
+  return groupIds.filter((_, i) => denied[i])
+}

@@ -1,0 +1,40 @@
+// Decides when a link is complete: all of its topics are promoted, and this cluster has replaced the source. A complete link changes
+// nothing, whatever happens in the source, and stays complete when its command is restarted (decision 0057).
+
+import { LinkPhase } from '../base/topic-link.ts'
+import type { LinkStates } from './link-state.ts'
+import type { LinkOptions } from './link-types.ts'
+
+export const COMPLETE_ADVICE =
+  'every topic of this link is promoted, so it copies nothing more; to link further topics, choose them with --topic'
+
+type Choice = Pick<LinkOptions, 'includesTopic' | 'selection'>
+
+export class LinkCompletion {
+  readonly #choice: Choice
+  #isComplete = false
+  /** Earlier links chose other topics, so promoted topics are theirs. Ends when this link has a linked topic. */
+  #isNewChoice: boolean | undefined
+
+  constructor(choice: Choice) {
+    this.#choice = choice
+  }
+
+  get isComplete(): boolean {
+    return this.#isComplete
+  }
+
+  /** Returns `isComplete`. */
+  note({ topics, reports }: LinkStates, sourceClusterId: string): boolean {
+    const { includesTopic, selection = '' } = this.#choice
+    const own = topics.filter(
+      (link) => link.sourceClusterId === sourceClusterId && includesTopic(link.name),
+    )
+    const earlier = reports.filter((report) => report.sourceClusterId === sourceClusterId)
+    this.#isNewChoice ??=
+      own.length > 0 && earlier.length > 0 && earlier.every((one) => one.selection !== selection)
+    if (own.some(({ phase }) => phase === LinkPhase.linked)) this.#isNewChoice = false
+    else if (own.length > 0 && !this.#isNewChoice) this.#isComplete = true
+    return this.#isComplete
+  }
+}

@@ -1,0 +1,99 @@
+// Collects what a link process could not copy, and how long ago each kind of metadata was last copied.
+
+import { KIND_TITLES, type LinkProblem, type ProblemKind } from '../base/link-report.ts'
+import type { Clock, Logger } from '../env/env.ts'
+import { isoTimeOf } from '../objects/iso-time.ts'
+
+/** Longer than the longest pause between two rounds. */
+const STALE_MS = 90_000
+
+interface Part {
+  problems: readonly LinkProblem[]
+  /** Why the last round ended early. */
+  failure: string | undefined
+  /** The source's state at this time was copied, apart from `problems`. */
+  copied: { readonly monotonicMs: number; readonly text: string } | undefined
+}
+
+export const reasonOf = (error: unknown): string =>
+  error instanceof Error ? error.message : String(error)
+
+export class LinkProblems {
+  readonly #clock: Clock
+  readonly #log: Logger
+  readonly #skipped = new Map<ProblemKind, LinkProblem>()
+  readonly #parts = new Map<ProblemKind, Part>()
+
+  constructor(clock: Clock, log: Logger) {
+    this.#clock = clock
+    this.#log = log
+  }
+
+  /** The link copies this kind, so it counts as missing until a round has ended. */
+  expect(kind: ProblemKind): void {
+    this.#partOf(kind)
+  }
+
+  /** A round has read the source at `asOfMs` (monotonic; -Infinity: not all of it yet). Logs the problems that are new. */
+  copied(kind: ProblemKind, problems: readonly LinkProblem[], asOfMs: number): void {
+    const part = this.#partOf(kind)
+    const known = new Set(part.problems.map((problem) => JSON.stringify(problem)))
+    for (const problem of problems) {
+      if (known.has(JSON.stringify(problem))) continue
+      const item =
+        problem.name === null ? {} : { [kind === 'config' ? 'topic' : kind]: problem.name }
+      this.#log.warn(`${KIND_TITLES[kind]}: ${problem.message}`, item)
+    }
+    part.problems = problems
+    part.failure = undefined
+    if (asOfMs === -Infinity) return
+    const atMs = this.#clock.nowMs() - (this.#clock.monotonicMs() - asOfMs)
+    part.copied = { monotonicMs: asOfMs, text: isoTimeOf(Math.floor(atMs / 1000) * 1000) }
+  }
+
+  /** The operator has left this kind out with `option`. */
+  skipped(kind: ProblemKind, option: string): void {
+    const problem = {
+      kind,
+      severity: 'warning',
+      name: null,
+      message: `not copied (${option})`,
+    } as const
+    this.#skipped.set(kind, problem)
+  }
+
+  failed(kind: ProblemKind, error: unknown): void {
+    this.#partOf(kind).failure = reasonOf(error)
+  }
+
+  isFailing(kind: ProblemKind): boolean {
+    const part = this.#parts.get(kind)
+    return (
+      part?.failure !== undefined ||
+      (part?.problems ?? []).some(({ severity }) => severity === 'error')
+    )
+  }
+
+  get all(): LinkProblem[] {
+    const found = [...this.#parts].flatMap(([kind, part]) => {
+      const message = this.#whyStale(part)
+      if (message === undefined) return part.problems
+      return [{ kind, severity: 'error', name: null, message } as const, ...part.problems]
+    })
+    return [...found, ...this.#skipped.values()]
+  }
+
+  #whyStale({ failure, copied }: Part): string | undefined {
+    if (copied === undefined)
+      return `not copied since the link process started: ${failure ?? 'the first round is under way'}`
+    if (failure === undefined && this.#clock.monotonicMs() - copied.monotonicMs < STALE_MS)
+      return undefined
+    return `stale since ${copied.text}: ${failure ?? 'a round is under way'}`
+  }
+
+  #partOf(kind: ProblemKind): Part {
+    const part = this.#parts.get(kind) ?? { problems: [], failure: undefined, copied: undefined }
+    this.#parts.set(kind, part)
+    return part
+  }
+}

@@ -1,0 +1,47 @@
+// Changes many ACLs or quotas in few requests. The cluster's refusal of one item does not affect the others.
+
+import { atController } from '../../client/admin-topics.ts'
+import { KafkaError } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import type { BrokerConnection } from '../../client/connection.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+
+const ITEMS_AT_ONCE = 500
+
+interface ItemResult {
+  readonly errorCode: number
+  readonly errorMessage: string | null
+}
+
+/** Returns a result for each item, in their order. It must be safe to repeat. */
+export type SendItems<Item> = (
+  to: BrokerConnection,
+  items: readonly Item[],
+) => Promise<readonly ItemResult[]>
+
+/** Returns the reasons of the refused items. Throws KafkaError if the cluster is unavailable or denies the request, and RequestError. */
+export async function changeInBatches<Item>(
+  cluster: Cluster,
+  items: readonly Item[],
+  send: SendItems<Item>,
+): Promise<Map<Item, string>> {
+  const refused = new Map<Item, string>()
+  for (let at = 0; at < items.length; at += ITEMS_AT_ONCE) {
+    const some = items.slice(at, at + ITEMS_AT_ONCE)
+    const errors = await atController(cluster, true, async (connection) => {
+      const found = (await send(connection, some)).map(({ errorCode, errorMessage }) =>
+        errorCode === ErrorCode.NONE
+          ? undefined
+          : new KafkaError(errorCode, 'this cluster refuses it', errorMessage),
+      )
+      const general = found.find(
+        (error) => error?.retriable === true || error?.error === 'CLUSTER_AUTHORIZATION_FAILED',
+      )
+      if (general !== undefined) throw general
+      return found
+    })
+    for (const [i, error] of errors.entries())
+      if (error !== undefined) refused.set(some[i]!, error.explanation)
+  }
+  return refused
+}

@@ -1,0 +1,45 @@
+// Stores a link's problems in the destination's metadata, where status commands, the console and the nodes' metrics find them.
+
+import { assert } from '../base/assert.ts'
+import {
+  type LinkProblem,
+  REPORT_LENGTH_MAX,
+  reportLength,
+  summarize,
+} from '../base/link-report.ts'
+import { LinkAction } from '../protocol/messages/link.ts'
+import { alterLinks } from './link-state.ts'
+import type { LinkOptions } from './link-types.ts'
+
+/** An unchanged report is repeated this often within its lease. */
+const REPORTS_PER_LEASE = 3
+
+export class ReportWriter {
+  readonly #options: LinkOptions
+  #last: { readonly text: string; readonly atMs: number } | undefined
+
+  constructor(options: LinkOptions) {
+    this.#options = options
+  }
+
+  /** Needs `Level.LINK_REPORTS`. A lease of 0 says that the process ends. Throws as `alterLinks` does. */
+  async write(
+    sourceClusterId: string,
+    all: readonly LinkProblem[],
+    leaseMs: number,
+  ): Promise<void> {
+    const { destination, selection = '' } = this.#options
+    const problems = summarize(all)
+    assert(reportLength(problems) <= REPORT_LENGTH_MAX, 'a link report exceeds its limit')
+    const text = JSON.stringify([leaseMs, problems])
+    const atMs = destination.env.clock.monotonicMs()
+    const renewMs = leaseMs === 0 ? Infinity : leaseMs / REPORTS_PER_LEASE
+    if (this.#last?.text === text && atMs - this.#last.atMs < renewMs) return
+    this.#last = undefined
+    const report = { selection, problems }
+    const change = { action: LinkAction.reportProblems, name: '', sourceClusterId, leaseMs, report }
+    const [refusal] = (await alterLinks(destination, [change])).values()
+    if (refusal !== undefined) throw refusal
+    this.#last = { text, atMs }
+  }
+}

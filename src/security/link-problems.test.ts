@@ -1,0 +1,26 @@
+// A link's problems reveal no name that the principal may not describe.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { PROBLEM_KINDS } from '../base/link-report.ts'
+import { visibleProblems } from './link-problems.ts'
+import { AclResource } from './rights.ts'
+
+test('names are filtered by their own ACLs, and the rest needs an ACL on the cluster', () => {
+  const problems = PROBLEM_KINDS.flatMap((kind) => [
+    { kind, severity: 'error', message: '', names: ['open', 'secret'], count: 2 },
+    { kind, severity: 'error', message: '', names: [], count: 0 },
+  ])
+  const visible = visibleProblems(
+    problems,
+    (_operation, resource, name) => resource !== AclResource.cluster && name.endsWith('open'),
+  )
+  assert.deepEqual(
+    visible.map(({ kind, names, count }) => `${kind} ${names.join()} ${count}`),
+    ['topic open 1', 'config open 1', 'group open 1', 'schema open 1'],
+  )
+  assert.deepEqual(
+    visibleProblems(problems, () => true),
+    problems,
+  )
+})
