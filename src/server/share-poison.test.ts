@@ -17,6 +17,7 @@ const TOPICS = Object.keys(NODES) as Topic[]
 const valuesOf = (topic: Topic): string[] => [0, 1, 2].map((offset) => `${topic}${offset}`)
 
 let cluster: SimCluster
+let client: ReturnType<SimCluster['client']>
 
 before(async () => {
   const config = {
@@ -24,6 +25,7 @@ before(async () => {
     'share.coordinator.state.topic.num.partitions': '1',
   }
   cluster = await SimCluster.start({ config })
+  client = cluster.client()
   for (const topic of TOPICS) {
     await cluster.create(topic, { assignments: [[NODES[topic]]] })
     const leader = await cluster.connect(NODES[topic])
@@ -31,10 +33,10 @@ before(async () => {
   }
 })
 
-async function configure(groupId: string): Promise<void> {
+async function configure(groupId: string, deliveryLimit = 3): Promise<void> {
   const configs = [
     { name: 'share.auto.offset.reset', value: 'earliest' },
-    { name: 'share.delivery.count.limit', value: '3' },
+    { name: 'share.delivery.count.limit', value: String(deliveryLimit) },
   ]
   const resources = [{ resourceType: 32, resourceName: groupId, configs }]
   const admin = await cluster.connect(1)
@@ -72,13 +74,13 @@ async function beforeLastAttempts(groupId: string, ...topics: Topic[]): Promise<
   return sessions
 }
 
-test('a consumer that fails on each poll with the poison record loses no other record', async () => {
-  await configure('crashing')
-  const client = cluster.client()
+/** Consumes everything, and fails on each poll with the poison record. Returns the sizes of those polls. */
+async function consumeAllButPoison(groupId: string, deliveryLimit: number): Promise<number[]> {
+  await configure(groupId, deliveryLimit)
   const done = new Set<string>()
   const fatalPolls: number[] = []
   const lives = async (): Promise<void> => {
-    const consumer = new ShareConsumer(client, { groupId: 'crashing', topics: TOPICS })
+    const consumer = new ShareConsumer(client, { groupId, topics: TOPICS })
     for (let idle = 0; idle < 3; idle++) {
       const records = await cluster.settle(consumer.poll(700))
       if (records.length === 0) continue
@@ -98,8 +100,30 @@ test('a consumer that fails on each poll with the poison record loses no other r
     await cluster.settle(consumer.close())
   }
   await lives()
-  assert.deepEqual(fatalPolls, [12, 12, 1])
   assert.deepEqual([...done].toSorted(), TOPICS.flatMap(valuesOf).slice(1))
+  return fatalPolls
+}
+
+test('a consumer that fails on each poll with the poison record loses no other record', async () => {
+  assert.deepEqual(await consumeAllButPoison('crashing', 3), [12, 12, 1])
+})
+
+test('with a delivery limit of two, the second attempt is already alone', async () => {
+  assert.deepEqual(await consumeAllButPoison('crashing-once', 2), [12, 1])
+})
+
+test('a last attempt does not wait for a frozen node, which is paused once it runs again', async () => {
+  const [first, second] = await beforeLastAttempts('frozen', 'a', 'd')
+  await cluster.settle(first!.acknowledge([[0, 0, RELEASE]]))
+  await cluster.settle(second!.acknowledge([[0, 0, RELEASE]]))
+  cluster.host(NODES.d).pause()
+  assert.equal(await cluster.settle(first!.acquire({ maxWaitMs: 0 })), '0-0#3')
+  cluster.host(NODES.d).resume()
+  await cluster.pass(2_000)
+  assert.equal(await cluster.settle(second!.acquire({ maxWaitMs: 100 })), '')
+  await cluster.settle(first!.acknowledge([[0, 0, ACCEPT]]))
+  await cluster.pass(100)
+  assert.equal(await cluster.settle(second!.acquire()), '0-0#3')
 })
 
 test("a last attempt waits for the member's other locks, and only a later fetch gets it", async () => {

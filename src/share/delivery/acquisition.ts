@@ -18,12 +18,14 @@ export interface AcquisitionRequest {
 /** The most deliveries that its records may have behind them: too few to be suspect, enough for that, or all but the last. */
 export type AcquisitionScope = 'ordinary' | 'suspects' | 'last-attempt'
 
-/** As in Kafka, a record's second attempt is never set apart, even if it is the last. */
-const SUSPECT_FROM_MIN = 2
-
 /** Whether a record that was delivered `deliveryCount` times goes out alone, because it is archived if it fails again. */
 export function isLastAttempt(deliveryCount: number, deliveryLimit: number): boolean {
-  return deliveryCount >= Math.max(SUSPECT_FROM_MIN, deliveryLimit - 1)
+  return deliveryCount >= deliveryLimit - 1
+}
+
+/** After so many deliveries a record is suspect. One failure is enough only where the next attempt is the last. */
+function suspectFromOf(deliveryLimit: number): number {
+  return Math.min(Math.max(2, Math.ceil(deliveryLimit / 2)), deliveryLimit - 1)
 }
 
 export class Acquisition {
@@ -70,7 +72,7 @@ export class Acquisition {
    * its consumer does not take its neighbours with it.
    */
   allowance(size: number, deliveryCount: number, deliveryLimit: number): number {
-    const suspectFrom = Math.max(SUSPECT_FROM_MIN, Math.ceil(deliveryLimit / 2))
+    const suspectFrom = suspectFromOf(deliveryLimit)
     const isLast = isLastAttempt(deliveryCount, deliveryLimit)
     const isInScope = isLast ? this.#scope === 'last-attempt' : this.#scope !== 'ordinary'
     if (deliveryCount >= suspectFrom && this.#count === 0 && isInScope) {
