@@ -45,7 +45,7 @@ export class Reopened {
       Chronik.start({
         ...{ env, nodeId: raft.nodeId, dataDir: path.join(root, String(raft.nodeId)) },
         ...(nodes.length > 1
-          ? { cluster: { raft, peers, ...(peers.includes(raft) ? {} : { join: peers }) } }
+          ? { cluster: peers.includes(raft) ? { raft, peers } : { raft, join: peers } }
           : {}),
         http: { host: '127.0.0.1', port: 0 },
         config: { 'group.initial.rebalance.delay.ms': '0', ...config },
