@@ -39,6 +39,8 @@ export interface LinkOptions {
   readonly planTopics: (
     topics: readonly TopicInfo[],
   ) => Promise<ReadonlyMap<string, TopicPlan | string>>
+  /** The memory for records of partitions that can't be written. Default: 256 MiB. */
+  readonly parkedBytesMax?: number
   readonly bytesPerSecondMax?: number | undefined
 }
 

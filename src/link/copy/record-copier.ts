@@ -21,8 +21,8 @@ import { TransferSize } from './transfer-size.ts'
 const MIB = 1024 * 1024
 /** Fetching pauses above this. Each broker of the source may add one response. */
 const QUEUED_BYTES_MAX = 32 * MIB
-/** The queues of partitions that can't be written count against this limit instead. */
-const PARKED_BYTES_MAX = 64 * MIB
+/** The queues of partitions that can't be written count against this limit instead. Fetching pauses above it too. */
+const PARKED_BYTES_MAX = 256 * MIB
 const FETCH_BYTES_MAX = 8 * MIB
 const PARTITION_BYTES = 2 * MIB
 const FETCH_WAIT_MS = 100
@@ -38,6 +38,9 @@ interface CopierEvents {
   /** An error that no retry can fix. */
   failed(error: unknown): void
 }
+
+const queuedBytesOf = (partitions: readonly PartitionCopy[]): number =>
+  partitions.reduce((sum, { queue }) => sum + queue.bytes, 0)
 
 export class RecordCopier {
   /** By name. */
@@ -117,7 +120,8 @@ export class RecordCopier {
   /** To be called about every second. Notes which partitions can't be read or written, and keeps them from holding back the others. */
   checkPartitions(): void {
     const nowMs = this.#nowMs
-    const isThrottled = this.#queuedBytes >= QUEUED_BYTES_MAX || this.#paidUntilMs > nowMs
+    this.#limitParked()
+    const isThrottled = !this.#hasRoom || this.#paidUntilMs > nowMs
     for (const partition of this.partitions) {
       const before = partition.delay
       if (this.#health.isWriteFailing(partition, nowMs)) this.#park(partition)
@@ -126,6 +130,7 @@ export class RecordCopier {
       const unreadable = this.#health.whyUnreadable(partition, { nowMs, isFetched, isThrottled })
       partition.waitingFor ??= unreadable
       const reason = partition.delay
+      if (reason !== before) this.#events.reportDue()
       if (reason !== undefined && before === undefined)
         this.#quietLog.warn('a partition is not being copied', {
           partition: partition.name,
@@ -133,7 +138,6 @@ export class RecordCopier {
         })
       this.#sender.wake(partition)
     }
-    this.#limitParked()
   }
 
   /** Starts to copy the topic, or its new partitions. */
@@ -195,8 +199,16 @@ export class RecordCopier {
     return this.#options.source.env.clock.monotonicMs()
   }
 
+  get #hasRoom(): boolean {
+    return this.#queuedBytes < QUEUED_BYTES_MAX && !this.#isParkedFull
+  }
+
+  get #isParkedFull(): boolean {
+    return queuedBytesOf([...this.#parked]) > (this.#options.parkedBytesMax ?? PARKED_BYTES_MAX)
+  }
+
   async #untilRoom(): Promise<void> {
-    await this.#room.until(() => this.#isClosed || this.#queuedBytes < QUEUED_BYTES_MAX)
+    await this.#room.until(() => this.#isClosed || this.#hasRoom)
     const debtMs = this.#paidUntilMs - this.#nowMs
     if (debtMs > 0) await this.#room.until(() => this.#isClosed, debtMs, this.#options.source.env)
   }
@@ -233,13 +245,13 @@ export class RecordCopier {
 
   /** A queue can only be discarded with its generation. The next one reads a partition when its leader has responded. */
   #limitParked(): void {
-    const bytesOf = (partitions: readonly PartitionCopy[]): number =>
-      partitions.reduce((sum, { queue }) => sum + queue.bytes, 0)
-    if (bytesOf([...this.#parked]) <= PARKED_BYTES_MAX) return
-    const [largest] = [...Map.groupBy(this.#parked, ({ owner }) => owner)].toSorted(
-      ([, a], [, b]) => bytesOf(b) - bytesOf(a),
+    if (!this.#isParkedFull) return
+    // Only once the reason has been reported, which also outlasts an election.
+    const stuck = [...this.#parked].filter(({ unwritable }) => unwritable !== undefined)
+    const [largest] = [...Map.groupBy(stuck, ({ owner }) => owner)].toSorted(
+      ([, a], [, b]) => queuedBytesOf(b) - queuedBytesOf(a),
     )
-    this.drop(largest![0])
+    if (largest !== undefined) this.drop(largest[0])
   }
 
   async #write(

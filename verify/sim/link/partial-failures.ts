@@ -128,6 +128,30 @@ for (const error of ['KAFKA_STORAGE_ERROR', 'INVALID_RECORD'] as const) {
   })
 }
 
+test('records that wait for an unwritable partition are discarded beyond their limit, and copied later', async (t) => {
+  const { pair, from, settle, pass, endHere, stopped, writeMegabytes } = await started()
+  pair.link({ parkedBytesMax: 500_000 })
+  await pass(3_000)
+  const restore = replace(LinkedLog.prototype, 'write', (_self, write, args) =>
+    (args[0].records?.length ?? 0) > 1_000
+      ? Promise.resolve(linkedFailure(ErrorCode.KAFKA_STORAGE_ERROR))
+      : write(...args),
+  )
+  t.after(restore)
+  await writeMegabytes(A, 2)
+  await pass(14_000)
+  await settle(writeBatch(from, B, ['second']))
+  await pass(2_000)
+  assert.equal(await endHere(B), 2)
+  assert.match((await stopped('a'))!, /KAFKA_STORAGE_ERROR/)
+  restore()
+  await pass(20_000)
+  assert.deepEqual(
+    [await endHere(A), await stopped('a'), (await pair.stateOf('a')).generation],
+    [3, null, 2],
+  )
+})
+
 test('a partition, a config and a group that are refused are named, and hold back no other', async () => {
   const { pair, from, to, settle, pass, endHere, stopped } = await started()
   await pair.source.create('c')

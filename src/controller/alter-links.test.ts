@@ -1,0 +1,68 @@
+// The reports of link processes in the metadata. `verify/sim/link` covers the other link changes.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Level } from '../base/format-level.ts'
+import { LINK_REPORTS_MAX, REPORT_LENGTH_MAX } from '../base/link-report.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import { LinkAction } from '../protocol/messages/link.ts'
+import { ZERO_UUID } from '../protocol/schema.ts'
+import { decideAlterLinks } from './alter-links.ts'
+import type { LinkChange } from './commands.ts'
+import { applyRecord, EMPTY_METADATA } from './metadata-state.ts'
+
+function controllerAt(level: number) {
+  let state = applyRecord(EMPTY_METADATA, { type: 'level', level })
+  return {
+    selections: (): string[] =>
+      Array.from(state.linkReports.values(), ({ selection }) => selection).toSorted(),
+    report(sourceClusterId: string, selection: string, nowMs: number, message = ''): number {
+      const change: LinkChange = {
+        action: LinkAction.reportProblems,
+        name: '',
+        topicId: ZERO_UUID,
+        generation: 0,
+        sequence: 0,
+        sourceClusterId,
+        sourceTopicId: ZERO_UUID,
+        partitionCount: 0,
+        replicationFactor: -1,
+        configs: [],
+        leaseMs: 1_000,
+        lagMs: -1,
+        partitions: [],
+        report: {
+          selection,
+          problems: [{ kind: 'acl', severity: 'error', message, names: [], count: 0 }],
+        },
+      }
+      // A report needs nothing of the context but the time.
+      const context = { nowMs } as Parameters<typeof decideAlterLinks>[2]
+      const { changes, response } = decideAlterLinks(state, [change], context)
+      state = changes.reduce(applyRecord, state)
+      return response[0]!.errorCode
+    },
+  }
+}
+
+test('a report is refused below its feature level, and beyond its size', () => {
+  assert.equal(controllerAt(Level.LINK).report('east', 'a', 0), ErrorCode.INVALID_REQUEST)
+  const controller = controllerAt(Level.LINK_REPORTS)
+  assert.equal(
+    controller.report('east', 'a', 0, 'm'.repeat(REPORT_LENGTH_MAX)),
+    ErrorCode.INVALID_REQUEST,
+  )
+  assert.deepEqual(controller.selections(), [])
+})
+
+test("a report removes its source's expired ones, and the oldest beyond the limit", () => {
+  const controller = controllerAt(Level.LINK_REPORTS)
+  controller.report('east', 'expired', 0)
+  controller.report('west', 'other source', 0)
+  controller.report('east', 'live', 900)
+  for (const nowMs of [1_100, 1_200]) controller.report('east', 'new', nowMs)
+  assert.deepEqual(controller.selections(), ['live', 'new', 'other source'])
+  for (let i = 2; i < LINK_REPORTS_MAX; i++) controller.report(`source ${i}`, 'many', 1_300)
+  assert.equal(controller.selections().length, LINK_REPORTS_MAX)
+  assert.ok(!controller.selections().includes('other source'))
+})
