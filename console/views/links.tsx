@@ -97,6 +97,12 @@ export function Links({ query }: ViewProps) {
             {data.problems.map((problem) => (
               <Problem key={JSON.stringify(problem)} problem={problem} />
             ))}
+            {data.unreportedSources.map((id) => (
+              <Caveat key={id}>
+                It is not known whether the group offsets and metadata of cluster <Name text={id} />{' '}
+                are complete: its link has not reported yet, or needs an upgrade.
+              </Caveat>
+            ))}
             {data.topics.length > 0 ? (
               <Found page={data} />
             ) : (

@@ -35,6 +35,12 @@ export class LinkedTopics {
     return currentProblems(linkReports.values(), links.values(), this.#clock.nowMs())
   }
 
+  hasReport(sourceClusterId: string): boolean {
+    return [...this.#metadata.image.linkReports.values()].some(
+      (report) => report.sourceClusterId === sourceClusterId,
+    )
+  }
+
   status(name: string): LinkStatus | undefined {
     const { links, topics } = this.#metadata.image
     const topic = topics.get(name)

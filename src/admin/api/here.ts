@@ -28,7 +28,7 @@ export interface Here {
   readonly kafka: KafkaAccess
   /** Absent only in tests. */
   readonly registry?: Pick<RegistryService, 'resolve' | 'decode' | 'load'>
-  readonly links: Pick<LinkedTopics, 'names' | 'status' | 'problems'>
+  readonly links: Pick<LinkedTopics, 'names' | 'status' | 'problems' | 'hasReport'>
   readonly watch: ClusterWatch
   readonly feed: Feed
   readonly reports: ChaosReports

@@ -34,7 +34,7 @@ export function hereWith(
     get reports(): ChaosReports {
       return assert.fail('the test asks for something that takes a disk')
     },
-    links: { names: () => [], status: () => undefined, problems: () => [] },
+    links: { names: () => [], status: () => undefined, problems: () => [], hasReport: () => false },
     scans: new Limiter(1),
   })
 }

@@ -51,7 +51,7 @@ test('check, start, verify, promote and failover, with ACLs and schemas', async 
   assert.match(await run('link status'), /orders +inactive +1 +0 /)
   assert.match(
     await (await fetch(`http://${http}/api/v1/links?search=ord`)).text(),
-    /"orders".*"inactive".*"total":1/,
+    /"orders".*"inactive".*"total":1.*"unreportedSources":\[\]/,
   )
   const post = {
     method: 'POST',

@@ -23,6 +23,10 @@ export const linkHandlers: Handlers<typeof linkOperations> = {
       ...one,
       names: [...one.names],
     }))
-    return { topics, next, total, problems }
+    const sources = new Set(
+      topics.flatMap((one) => (one.state === 'promoted' ? [] : one.sourceClusterId)),
+    )
+    const unreportedSources = [...sources].filter((id) => !links.hasReport(id))
+    return { topics, next, total, problems, unreportedSources }
   },
 }

@@ -82,6 +82,10 @@ export const linkOperations = {
         'What the link processes could not copy; the same on every page.',
         z.array(problemRow),
       ),
+      unreportedSources: about(
+        "The sources of this page's topics whose problems are not known, because no link has reported them.",
+        z.array(z.string()),
+      ),
     }),
   },
 } as const satisfies Readonly<Record<string, Operation>>
