@@ -124,12 +124,14 @@ function addProgram(target, cpu) {
   }
   npm(place, cpu, 'ci', '--omit=dev')
   for (const name of readdirSync(place, { recursive: true })) {
-    if (/\.(map|md|d\.[cm]?ts)$|(^|\/)(\.stamp|\.?package-lock\.json|\.bin)$/.test(name)) {
+    if (/\.(map|md|[cm]?ts)$|(^|\/)(\.stamp|\.?package-lock\.json|\.bin)$/.test(name)) {
       rmSync(join(place, name), { recursive: true, force: true })
     }
   }
-  // The program holds what it uses of it.
-  rmSync(join(place, 'node_modules', 'zod'), { recursive: true })
+  // The program holds what it uses of zod. The others are the sources of these packages' `dist`.
+  for (const name of ['zod', 'ajv/lib', 'ajv-draft-04/src']) {
+    rmSync(join(place, 'node_modules', name), { recursive: true })
+  }
   addCommand(target, place)
 }
 
