@@ -15,7 +15,7 @@ function listOf(text: string, removed: readonly number[] = [], addressEpoch = 0)
 
 function judge(own: MemberList, founders: readonly number[], other: MemberList, shards = 1) {
   const self = { nodeId: asNodeId(1), list: own, shards, kafkaPorts: [9092] }
-  const caller = { list: other, kafkaPorts: undefined }
+  const caller = { list: other, caller: other.members.at(-1)!, kafkaPorts: undefined }
   return isDuplicateOf({ ...self, founders: founders.map(asNodeId) }, caller)
 }
 
@@ -24,9 +24,11 @@ test("only a cluster that consists of the other one's ids and addresses is a dup
   assert.ok(judge(three, [1, 2, 3], grown))
   assert.ok(judge(three, [1, 2, 3], listOf('4@d:1', [1, 2, 3])))
   assert.ok(!judge(listOf('1@a:1 2@x:1 3@y:1'), [1, 2, 3], grown), 'one reused address')
-  assert.ok(!judge(listOf('1@d:1'), [1], grown), "another id's address")
+  assert.ok(!judge(listOf('1@c:1'), [1], grown), "another id's address")
+  assert.ok(!judge(three, [1, 2, 3], three), "the caller stands in a member's place itself")
+  assert.ok(!judge(listOf('1@a:1', [2]), [1], grown), 'it has removed a node')
   assert.ok(!judge(listOf('1@a:1', [], 1), [1], grown), 'it has moved here')
-  assert.ok(judge(listOf('1@a:1 2@d:1'), [1], grown), 'another empty member has joined it')
+  assert.ok(judge(listOf('1@a:1 2@c:1'), [1], grown), 'another empty member has joined it')
   assert.ok(judge(listOf('1@a:1 2@a:2'), [1], grown, 2), 'its own shard has joined it')
   assert.ok(!judge(listOf('1@a:1 2@a:2'), [1], grown), 'a new node has joined it')
 })

@@ -17,6 +17,8 @@ export interface ThisCluster {
 /** What a caller that has proved this cluster's secret says of its own cluster. */
 export interface OtherCluster {
   readonly list: MemberList
+  /** The caller's own entry in that list. */
+  readonly caller: Member
   /** The advertised Kafka ports of the member that it expects at this node's address; undefined: it does not say. */
   readonly kafkaPorts: readonly number[] | undefined
 }
@@ -25,6 +27,8 @@ export function isDuplicateOf(own: ThisCluster, other: OtherCluster): boolean {
   const self = memberOf(own.list, own.nodeId)
   const founders = own.list.members.filter(({ nodeId }) => own.founders.includes(nodeId))
   if (self === undefined || founders.length < own.founders.length) return false
+  // A caller at the address of one of these members stands in that member's place itself, and could be told the same.
+  if (own.list.members.some((member) => isSameAddress(member, other.caller))) return false
   const takesPlace = (founder: Member): boolean => {
     const original = memberOf(other.list, founder.nodeId)
     if (original === undefined) return other.list.removed.includes(founder.nodeId)
@@ -35,14 +39,16 @@ export function isDuplicateOf(own: ThisCluster, other: OtherCluster): boolean {
       ({ host, port }) =>
         member.host === host && member.port > port && member.port < port + own.shards,
     )
-  // A machine that the other cluster never had was added on purpose.
-  const hasGrown = own.list.members.some(
-    (member) =>
-      !founders.includes(member) &&
-      !isShard(member) &&
-      !other.list.members.some((one) => isSameAddress(one, member)),
-  )
+  // A machine that the other cluster never had was added on purpose, and a removal was made on purpose.
+  const wasScaled =
+    own.list.removed.length > 0 ||
+    own.list.members.some(
+      (member) =>
+        !founders.includes(member) &&
+        !isShard(member) &&
+        !other.list.members.some((one) => isSameAddress(one, member)),
+    )
   const reachesItsClients =
     other.kafkaPorts?.some((port) => own.kafkaPorts.includes(port)) ?? self.addressEpoch === 0
-  return founders.every(takesPlace) && !hasGrown && reachesItsClients
+  return founders.every(takesPlace) && !wasScaled && reachesItsClients
 }

@@ -12,6 +12,7 @@ import type { ClusterNode } from '../cluster-node.ts'
 import { HandshakeError, HandshakeTimeout } from '../transport/client-lane.ts'
 import type { NodeIdentity } from '../transport/transport.ts'
 import type { OtherCluster } from './duplicate-cluster.ts'
+import { memberOf } from './member-list.ts'
 import {
   callMember,
   decodeMemberRequest,
@@ -32,7 +33,7 @@ export interface ListExchangeOptions {
   readonly formerAddresses: () => readonly NetAddress[]
   /** The advertised Kafka ports of the member at this Raft address, where the metadata has them. */
   readonly kafkaPortsAt: (address: NetAddress) => readonly number[] | undefined
-  /** A node of another cluster with the same secret has called. */
+  /** A member of another cluster with the same secret has called. */
   readonly onOtherCluster: (other: OtherCluster) => void
   readonly admit: (directoryId: string, request: JoinRequest) => Promise<MemberResponse>
 }
@@ -151,7 +152,8 @@ export class ListExchange {
     if (request.kind === 'join') return admit(from.directoryId, request)
     const { list, kafkaPorts } = request
     if (list !== null && list.clusterId !== (membership.clusterId ?? list.clusterId)) {
-      onOtherCluster({ list, kafkaPorts })
+      const caller = memberOf(list, from.nodeId)
+      if (caller !== undefined) onOtherCluster({ list, caller, kafkaPorts })
       return { kind: 'refused', reason: OTHER_CLUSTER }
     }
     // A copy of a node's directory, or one that was declared lost, must not announce its address in that node's name.

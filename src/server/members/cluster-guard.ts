@@ -82,7 +82,7 @@ export class ClusterGuard {
     // The caller repeats its request every second.
     if (list === undefined || founders.length === 0) return
     if (isDuplicateOf({ nodeId, list, founders, shards, kafkaPorts }, other)) {
-      this.#stop.stop(list, other.list)
+      this.#stop.stop(list, other)
     }
   }
 

@@ -2,6 +2,7 @@
 // (law R6, decision 0058). The reason is kept as plain text in the data directory; no data is deleted.
 
 import { hostPort } from '../../base/hosts.ts'
+import type { OtherCluster } from '../../cluster/membership/duplicate-cluster.ts'
 import type { MemberList } from '../../cluster/membership/member-list.ts'
 import type { Disk } from '../../env/disk.ts'
 import type { Env } from '../../env/env.ts'
@@ -33,14 +34,14 @@ export class WrongClusterStop {
   }
 
   /** Ends the process, also if the reason can't be stored. */
-  stop(own: MemberList, other: MemberList): void {
+  stop(own: MemberList, { list: other, caller }: OtherCluster): void {
     if (this.#isStopping) return
     this.#isStopping = true
     const { disk, host } = this.#env
     const members = other.members.map((member) => `${member.nodeId}@${hostPort(member)}`)
     const reason =
       `it holds the cluster ${own.clusterId}, which has taken the node ids and addresses of the founders of the cluster ` +
-      `${other.clusterId} (${members.join(', ')})`
+      `${other.clusterId} (${members.join(', ')}), whose node ${caller.nodeId} at ${hostPort(caller)} has called`
     const message = explained(this.#dataDir, reason)
     const bytes = new TextEncoder().encode(`${reason}\n`)
     void writeFileWhole(disk, this.#dataDir, WRONG_CLUSTER_FILE, bytes).then(
@@ -52,5 +53,6 @@ export class WrongClusterStop {
 
 const explained = (dataDir: string, reason: string): string =>
   `${dataDir} must not be served: ${reason}. This happens when a node starts on an empty or a wrong data directory, as after a ` +
-  'failed mount. Start the node with its own directory; records that it has acknowledged since are only in this one. If this is meant ' +
-  `to be a separate cluster, give it another cluster secret and delete ${dataDir}/${WRONG_CLUSTER_FILE}`
+  'failed mount. Start the node with its own directory; records that it has acknowledged since are only in this one. If the other ' +
+  'cluster is obsolete, stop its nodes; if both are to run, give this one another cluster secret. In both cases, then ' +
+  `delete ${dataDir}/${WRONG_CLUSTER_FILE}`
