@@ -62,15 +62,11 @@ for (const restarts of [false, true]) {
     const operator = operatorOf(cluster)
     for (const remedy of REMEDIES) {
       await cluster.settle(operator.fill(), 120_000)
-      // The node that is full first goes on as a follower, into half of its reserve, until a second one is full. It may write
-      // a sixteenth of the reserve between two measurements of its free space.
+      // The node that is full first goes on as a follower, into half of its reserve, until a second one is full.
       const [least, second] = hosts
         .map(({ files }) => files.freeBytes / RESERVE)
         .toSorted((a, b) => a - b)
-      assert.ok(
-        least! > 1 / 2 - 1 / 16 && second! > 0.75,
-        `${least} and ${second} of the reserve are free`,
-      )
+      assert.ok(least! > 0.45 && second! > 0.75, `${least} and ${second} of the reserve are free`)
       if (restarts) {
         for (const id of cluster.ids) {
           cluster.host(id).powerCut('mix')

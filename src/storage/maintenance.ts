@@ -196,9 +196,10 @@ export class Maintenance {
   /** False when the disk has no room. */
   async #grow(): Promise<boolean> {
     const { slots, space, options } = this.#deps
+    const wantedBytes = this.#wantedBytes
     try {
-      await slots.grow(this.#wantedBytes)
-      space.wrote(options.journalFileBytes)
+      await slots.grow(wantedBytes)
+      space.wrote(Math.max(options.journalFileBytes, wantedBytes))
       return true
     } catch (error) {
       if (!isDiskError(error, 'ENOSPC')) throw error

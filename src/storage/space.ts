@@ -247,11 +247,13 @@ export class Space {
       return `${heldBytes} bytes in memory are already waiting to be written to segments`
     }
     const isOpen = isProduced ? !this.full : !this.#isExhausted
-    if (isOpen && this.#leaves(bytes, 1)) return undefined
+    // An append that fits into no journal file gets one of its own, besides its place in a segment.
+    const diskBytes = bytes > options.journalFileBytes ? 2 * bytes : bytes
+    if (isOpen && this.#leaves(diskBytes, 1)) return undefined
     if (isOpen) this.#becomeLow()
     const isJustFull = priority === 'records' && this.#probes < JUST_FULL.probes
     const floor = Math.max(FLOORS[priority][origin], isJustFull ? JUST_FULL.floor : 0)
-    if (isOpen && this.#leaves(bytes, floor)) return undefined
+    if (isOpen && this.#leaves(diskBytes, floor)) return undefined
     // Journal files are allocated ahead, so topics can be deleted even when the file system has no byte left.
     if (priority === 'metadata' && slots.dataRoom >= wanted) return undefined
     return `the disk is full: ${this.freeBytes} bytes are free`
