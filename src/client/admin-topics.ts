@@ -7,6 +7,7 @@ import { createPartitions } from '../protocol/messages/create-partitions.ts'
 import { createTopics } from '../protocol/messages/create-topics.ts'
 import { deleteRecords } from '../protocol/messages/delete-records.ts'
 import { deleteTopics } from '../protocol/messages/delete-topics.ts'
+import { describeConfigs } from '../protocol/messages/describe-configs.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import { KafkaError, RequestError, throwIfError } from './client-error.ts'
 import type { Cluster, TopicInfo } from './cluster.ts'
@@ -96,10 +97,10 @@ export async function createTopic(
   return { name, topicId, partitions: numPartitions, replicationFactor: answer.replicationFactor }
 }
 
-/** A topic with another layout is somebody else's. */
+/** A topic with another layout or other configs is somebody else's. */
 async function foundAsCreated(
   cluster: Cluster,
-  { name, partitions = -1, replicationFactor = -1 }: NewTopic,
+  { name, partitions = -1, replicationFactor = -1, configs = {} }: NewTopic,
 ): Promise<{ topicId: string; numPartitions: number; replicationFactor: number }> {
   // The node that responds may not have heard of the topic yet.
   const [found] = await retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
@@ -107,10 +108,31 @@ async function foundAsCreated(
   )
   const { topicId, partitions: all } = found!
   const replicas = all[0]?.replicas.length ?? 0
-  if (![-1, all.length].includes(partitions) || ![-1, replicas].includes(replicationFactor)) {
+  const hasLayout =
+    [-1, all.length].includes(partitions) && [-1, replicas].includes(replicationFactor)
+  if (!hasLayout || !(await hasConfigs(cluster, name, configs))) {
     throw new KafkaError(ErrorCode.TOPIC_ALREADY_EXISTS, `create topic ${name}`)
   }
   return { topicId, numPartitions: all.length, replicationFactor: replicas }
+}
+
+const TOPIC_RESOURCE = 2
+
+/** False also if the caller may not describe them. */
+async function hasConfigs(
+  cluster: Cluster,
+  resourceName: string,
+  wanted: NonNullable<NewTopic['configs']>,
+): Promise<boolean> {
+  const configurationKeys = Object.keys(wanted)
+  if (configurationKeys.length === 0) return true
+  const { results } = await atController(cluster, true, (connection) =>
+    connection.request(describeConfigs, () => ({
+      resources: [{ resourceType: TOPIC_RESOURCE, resourceName, configurationKeys }],
+    })),
+  )
+  const found = new Map(results[0]?.configs.map(({ name, value }) => [name, value]))
+  return configurationKeys.every((key) => found.get(key) === wanted[key])
 }
 
 /** Up to `count` partitions in all. */

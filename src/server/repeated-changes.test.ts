@@ -49,6 +49,11 @@ test('a topic is created and grown, and one that existed before is still an erro
   loseResponse(t, 'CreateTopics')
   const other = { ...topic, partitions: 3 }
   await assert.rejects(nodes.settle(createTopic(client, other, REPEAT)), /ALREADY_EXISTS/)
+  loseResponse(t, 'CreateTopics')
+  const kept = { ...topic, configs: { 'retention.ms': '-1' } }
+  await assert.rejects(nodes.settle(createTopic(client, kept, REPEAT)), /ALREADY_EXISTS/)
+  loseResponse(t, 'CreateTopics')
+  await nodes.settle(createTopic(client, { ...kept, name: 'kept' }, REPEAT))
   loseResponse(t, 'CreatePartitions')
   await nodes.settle(growTopic(client, 'orders', 4, REPEAT))
   assert.equal(await partitionsOf('orders'), 4)
