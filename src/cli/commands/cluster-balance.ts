@@ -43,6 +43,7 @@ export function balance(world: () => AdminWorld): Command {
       // An empty plan may follow an interrupted run, whose moves are still to be waited for.
       if (execute && given.wait === true) await moving.waitForMoves()
       if (plan.partitions === 0) return
+      if (!execute) moving.checkAuthorized(plan)
       if (!execute) here.say('nothing was changed; add --execute to carry out the plan')
       else if (given.wait === true) here.say('all moves have ended')
       else here.say(`${suggested(here, given, 'cluster reassignments')} shows the progress`)

@@ -72,6 +72,7 @@ export function remove(world: () => AdminWorld): Command {
       })
       if (given.undo === true) {
         if (found.state === 'removed') throw new Failure(`${subject} has been removed`)
+        moving.checkAuthorized(found, { setsThrottle: false })
         const effect = found.state === 'leaving' ? 'would stay in the cluster' : 'is not leaving'
         return isText ? here.say(`${subject} ${effect}; nothing was changed`) : print(found)
       }
@@ -80,8 +81,12 @@ export function remove(world: () => AdminWorld): Command {
       }
       if (isText && found.state === 'member')
         await here.output.write(removalText(found, given.machine === true))
-      if (given.dryRun === true)
-        return isText ? here.say(stateText(subject, found.state)) : print(found)
+      if (given.dryRun === true) {
+        if (!isText) await print(found)
+        if (found.state !== 'removed') moving.checkAuthorized(found)
+        if (isText) here.say(stateText(subject, found.state))
+        return
+      }
       if (found.state === 'member' && given.yes !== true) {
         const question = `Remove ${subject} from the cluster?`
         const asking = { ask: here.ask, environment: here.environment }

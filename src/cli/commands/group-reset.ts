@@ -7,6 +7,7 @@ import type { DescribedGroup } from '../../client/group-descriptions.ts'
 import { describeTopics } from '../../client/admin-topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
+import { checkMayCommit } from '../../client/commit-rights.ts'
 import { Coordinator } from '../../client/coordinator.ts'
 import {
   commitOffsets,
@@ -43,9 +44,10 @@ interface Given extends AccessOptions {
 }
 
 const helpEnd = `
-The group must have no members: stop its consumers first. Without --execute nothing is changed. An offset that is out of range becomes
-the earliest or latest offset. Dates are in local time unless they include a time zone: 2026-01-31, "2026-01-31 12:00",
-2026-01-31T12:00:00Z, yesterday, -1h, or seconds (10 digits) or milliseconds (13 digits) since 1970.
+The group must have no members: stop its consumers first. Without --execute nothing is changed, and the command fails if the ACLs would
+refuse the commit. An offset that is out of range becomes the earliest or latest offset. Dates are in local time unless they include a
+time zone: 2026-01-31, "2026-01-31 12:00", 2026-01-31T12:00:00Z, yesterday, -1h, or seconds (10 digits) or milliseconds (13 digits)
+since 1970.
 
 A share group gets new start offsets, and forgets which of the later records it has accepted and how often it has delivered them.
 
@@ -96,6 +98,9 @@ export function resetOffsets(world: () => DataWorld): Command {
             ? `${JSON.stringify({ groupId, executed: given.execute === true, offsets: planned })}\n`
             : tableOf(planned),
         )
+        if (given.execute !== true) {
+          await checkMayCommit(cluster, groupId, [...new Set(planned.map(({ topic }) => topic))])
+        }
         here.say(
           given.execute === true
             ? `reset ${plural(planned.length, 'offset')} of ${visibleText(groupId)}`

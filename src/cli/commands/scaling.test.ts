@@ -14,6 +14,7 @@ import { alterConfig } from '../../client/admin-configs.ts'
 import type { Env } from '../../env/env.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { NetError } from '../../env/network.ts'
+import { AclOperation } from '../../security/rights.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
 import { HTTP_ENVIRONMENT } from '../access-variables.ts'
 import type { AdminWorld, CallHttp } from '../admin-client.ts'
@@ -28,8 +29,9 @@ let cluster: SimCluster
 let env: Env
 let shell: SimCommands
 let hiddenTopic: string | undefined
-const may = (...asked: unknown[]): boolean =>
-  hiddenTopic === undefined || !asked.includes(hiddenTopic)
+let deniedOperation: AclOperation | undefined
+const may = (operation: AclOperation, ...asked: unknown[]): boolean =>
+  operation !== deniedOperation && (hiddenTopic === undefined || !asked.includes(hiddenTopic))
 
 before(async () => {
   cluster = await SimCluster.start({ nodes: 5 })
@@ -119,6 +121,21 @@ test('a throttle is a rate with a unit, or off', () => {
   for (const text of ['50', '0MB', '50Mb', '-1MB', 'fast', '']) {
     assert.throws(() => parseThrottle(text), /--throttle/)
   }
+})
+
+test('a dry run shows its plan, and fails if the ACLs would refuse the real run', async (t) => {
+  t.after(() => (deniedOperation = undefined))
+  deniedOperation = AclOperation.alter
+  for (const line of ['balance', 'remove 3 --dry-run', 'remove 3 --dry-run --json']) {
+    const { code, out, said } = await run(line)
+    assert.equal(code, 1)
+    assert.match(out, /orders/)
+    assert.match(said, /you lack the ACL operation Alter on the cluster/)
+  }
+  await fails('remove 3 --undo --dry-run', /operation Alter on/)
+  deniedOperation = AclOperation.alterConfigs
+  await succeeds('remove 3 --dry-run')
+  await fails('remove 3 --dry-run --throttle 1MB', /operation AlterConfigs on/)
 })
 
 test('balance only plans, until it is told to execute', async () => {

@@ -1,7 +1,11 @@
 // What the commands that move partitions share: their options, the throttle, and the wait for the cluster to finish.
 
 import type { Command } from 'commander'
-import type { PartitionFilter, Reassignments } from '../../admin/scaling/scaling-admin.ts'
+import type {
+  BalanceReport,
+  PartitionFilter,
+  Reassignments,
+} from '../../admin/scaling/scaling-admin.ts'
 import { Failure, usage } from '../../base/failure.ts'
 import { positive } from '../../base/given-values.ts'
 import {
@@ -79,6 +83,18 @@ export class Moving {
     this.#throttle = throttle === undefined ? undefined : parseThrottle(throttle)
     this.#waitMs =
       waitSeconds === undefined ? Infinity : positive(waitSeconds, '--wait-seconds') * 1000
+  }
+
+  /** Fails if the ACLs would refuse the real run. Nodes of earlier versions do not say. */
+  checkAuthorized(
+    { deniedOperations = [] }: Pick<BalanceReport, 'deniedOperations'>,
+    { setsThrottle = this.#throttle !== undefined } = {},
+  ): void {
+    const needed = deniedOperations.filter((one) => one === 'Alter' || setsThrottle)
+    if (needed.length === 0) return
+    throw new Failure(
+      `nothing was changed, and carrying this out would be refused: you lack the ACL operation ${needed.join(' and ')} on the cluster`,
+    )
   }
 
   async applyThrottle(): Promise<void> {

@@ -1,7 +1,8 @@
 // Reassignments, balancing and node removal. Lists and messages name only the topics that the caller may describe; totals count all.
 
+import { AclOperation, AclResource, CLUSTER_NAME } from '../../../security/rights.ts'
 import { ApiError } from '../../errors.ts'
-import type { NamingOptions } from '../../scaling/scaling-admin.ts'
+import type { BalanceReport, NamingOptions } from '../../scaling/scaling-admin.ts'
 import { type Handlers, withScanSlot } from '../here.ts'
 import type { May } from '../operation.ts'
 import type { scalingOperations } from '../operations/scaling.ts'
@@ -26,7 +27,7 @@ export const scalingHandlers: Handlers<typeof scalingOperations> = {
 
   balancePlan: async ({ query: { limit } }, here, may) => {
     const plan = await withScanSlot(here, () => here.admin.scaling.balance({ execute: false }))
-    return listed(valueOf(plan), may, limit)
+    return { ...listed(valueOf(plan), may, limit), ...denials(may) }
   },
 
   balance: async ({ body: { limit } }, here, may) => {
@@ -37,11 +38,8 @@ export const scalingHandlers: Handlers<typeof scalingOperations> = {
   },
 
   removal: async ({ query: { node, machine, waitMs, limit } }, { admin: { scaling } }, may) => {
-    return listed(
-      valueOf(await scaling.removal(node, { machine, waitMs, ...naming(may) })),
-      may,
-      limit,
-    )
+    const report = valueOf(await scaling.removal(node, { machine, waitMs, ...naming(may) }))
+    return { ...listed(report, may, limit), ...denials(may) }
   },
 
   removeNode: async ({ body: { node, machine, undo } }, { admin: { scaling } }, may) => {
@@ -53,6 +51,16 @@ export const scalingHandlers: Handlers<typeof scalingOperations> = {
 }
 
 const naming = (may: May): NamingOptions => ({ mayName: (topic) => mayDescribeTopic(may, topic) })
+
+function denials(may: May): Pick<BalanceReport, 'deniedOperations'> {
+  const lacks = (operation: AclOperation): boolean =>
+    !may(operation, AclResource.cluster, CLUSTER_NAME)
+  const deniedOperations = [
+    ...(lacks(AclOperation.alter) ? (['Alter'] as const) : []),
+    ...(lacks(AclOperation.alterConfigs) ? (['AlterConfigs'] as const) : []),
+  ]
+  return deniedOperations.length === 0 ? {} : { deniedOperations }
+}
 
 function listed<Answer extends { readonly moves: readonly { readonly topic: string }[] }>(
   answer: Answer,

@@ -64,6 +64,12 @@ const load = named(
   }),
 )
 
+const deniedOperations = () =>
+  about(
+    'The ACL operations on the cluster that the caller lacks, if any: `Alter` to carry this out, `AlterConfigs` to set a throttle.',
+    z.optional(z.array(z.enum(['Alter', 'AlterConfigs']))),
+  )
+
 const balancePlan = named(
   'BalancePlan',
   z.strictObject({
@@ -86,6 +92,7 @@ const balancePlan = named(
       }),
     ),
     notes: about('Why a node gets no replicas.', z.array(z.string())),
+    deniedOperations: deniedOperations(),
   }),
 )
 
@@ -111,6 +118,7 @@ const removal = named(
       z.array(z.string()),
     ),
     progress,
+    deniedOperations: deniedOperations(),
   }),
 )
 
