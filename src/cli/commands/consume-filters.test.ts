@@ -10,7 +10,7 @@ let chronik: SimCommands
 before(async () => {
   cluster = await SimCluster.start({})
   chronik = new SimCommands(cluster)
-  for (const topic of ['orders', 'counts', 'copy'])
+  for (const topic of ['orders', 'counts', 'copy', 'ids'])
     await cluster.create(topic, { assignments: [[1]] })
   const input = 'order-4711\t{"total":900}\norder-2\t{"total":5}\nnote\tplain\n'
   await chronik.out('produce orders -k \\t', { input })
@@ -66,6 +66,22 @@ test('keys and values of the standard serializers are written, filtered, printed
   assert.match(refused.said, /line 1: the key "2147483648" is not a valid int32/)
   const text = await chronik.run('produce counts -k : --value-format double', { input: '7:1\n' })
   assert.match(text.said, /warning: sending keys as plain text.*--key-format int64/)
+})
+
+test('a key condition with a missing or wrong format says what to add, and which records passed untested', async () => {
+  // As an int64, 20000000 begins like the schema id 1.
+  await chronik.out('produce ids -k : --key-format int64', { input: '5:a\n20000000:b\n' })
+  const missing = await chronik.run('consume ids -e --where-key .=5')
+  assert.equal(missing.code, 1)
+  assert.match(missing.said, /the conditions need --key-format, such as int64, for binary keys/)
+
+  await chronik.out('produce ids -k : --key-format int32', { input: '6:c\n' })
+  const wrong = await chronik.run('consume ids -e -q --key-format int32 --where-key .=5')
+  assert.deepEqual([wrong.code, wrong.out], [1, 'a\nb\n'])
+  assert.match(
+    wrong.said,
+    /could not test 2 of 3 records: 2 whose key failed to decode \(these pass/,
+  )
 })
 
 test('a JSON record that contradicts itself or the options is not taken silently', async () => {

@@ -19,6 +19,8 @@ interface Condition {
   readonly part: RecordPart
   readonly text: string
   readonly filter: FieldFilter
+  /** The records that passed untested, because that part failed to decode. */
+  undecodable: number
 }
 
 const OPTIONS: Readonly<Record<RecordPart, string>> = { key: '--where-key', value: '--where' }
@@ -36,8 +38,12 @@ export class WhereFilter {
   /** A key or value that failed to decode passes, because it may be a match. Every condition sees and counts every record. */
   matches(record: PrintedRecord): boolean {
     let passes = true
-    for (const { part, filter } of this.#conditions) {
-      if ((record.primitives?.[part] ?? record.decoded?.[part])?.error !== undefined) continue
+    for (const condition of this.#conditions) {
+      const { part, filter } = condition
+      if ((record.primitives?.[part] ?? record.decoded?.[part])?.error !== undefined) {
+        condition.undecodable++
+        continue
+      }
       const json = record.primitives?.[part]?.json
       const seen = json === undefined ? record : { ...record, [part]: Buffer.from(json) }
       if (!filter.matches(seen)) passes = false
@@ -57,23 +63,34 @@ export class WhereFilter {
 
   /** A calling script must not mistake a partial result for a complete one. */
   failIfUndecoded(): void {
-    if (!this.needsDecoding) return
-    throw new Failure('the conditions need --decode for records that have a schema')
+    const encoded = this.#conditions.filter(({ filter }) => filter.counts.encoded > 0)
+    if (encoded.length === 0) return
+    // A binary number can begin like a schema id. Binary neighbors without one make that the likelier cause.
+    const part = encoded.find(({ filter }) => filter.counts.binary > 0)?.part
+    throw new Failure(
+      part === undefined
+        ? 'the conditions need --decode for records that have a schema'
+        : `the conditions need --${part}-format, such as int64, for binary ${part}s, or --decode if they have a schema`,
+    )
   }
 }
 
 function conditionOf(text: string, part: RecordPart): Condition {
   try {
-    return { part, text, filter: new FieldFilter(parseCondition(text, OPTIONS[part]), part) }
+    const filter = new FieldFilter(parseCondition(text, OPTIONS[part]), part)
+    return { part, text, filter, undecodable: 0 }
   } catch (error) {
     throw error instanceof ApiError ? usage(error.message) : error
   }
 }
 
-function noteOf({ part, text, filter }: Condition, quiet: boolean): string | undefined {
+function noteOf(
+  { part, text, filter, undecodable }: Condition,
+  quiet: boolean,
+): string | undefined {
   const { counts, matched, example, similarPath } = filter
   const { tested, noField, notComparable, notJson, binary, encoded } = counts
-  const untested = noField + notComparable + notJson + binary + encoded
+  const untested = noField + notComparable + notJson + binary + encoded + undecodable
   const name = `${OPTIONS[part]} ${shellWord(text)}`
   // Optional fields and tombstones are normal.
   if (quiet && untested === (tested > 0 ? noField : 0)) return undefined
@@ -85,6 +102,10 @@ function noteOf({ part, text, filter }: Condition, quiet: boolean): string | und
   const format = `--${part}-format, such as int64`
   const reasons: readonly (readonly [number, string])[] = [
     [encoded, `with a schema id in the ${part} (add --decode; for a binary number, ${format})`],
+    [
+      undecodable,
+      `whose ${part} failed to decode (these pass the condition, because they may match)`,
+    ],
     [binary, `with a binary ${part} (add ${format})`],
     [
       notJson,
