@@ -47,9 +47,8 @@ test('R7: a learner at the same position as the voters does not share their unco
   ])
 })
 
-test("a learner's copy rate counts the throttled bytes, from their first acknowledgement on", (t) => {
+test("a learner's copy rate counts the throttled bytes, from their first acknowledgement on", () => {
   const lone = withLearner((one) => one.knows.set(4, Level.MEMBERSHIP - 1))
-  t.mock.method(lone.log, 'segments', () => [])
   lone.ack(4)
   lone.write()
   lone.sync()

@@ -246,7 +246,7 @@ export class FakeLog implements StoredLog {
   }
 
   segments(): readonly SegmentInfo[] {
-    return otherwise('segments')
+    return []
   }
 
   roll(): void {
