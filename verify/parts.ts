@@ -49,7 +49,10 @@ export const PARTS: readonly Part[] = [
       [
         'env',
         'EXHAUSTIVE_TESTS=1',
-        ...task('test', 'accepted-loss commands/scaling key-store protocol/fuzz fetch-set'),
+        ...task(
+          'test',
+          'accepted-loss commands/scaling key-store protocol/fuzz fetch-set copied-batches server/wide-',
+        ),
       ],
     ],
     sample: [],
@@ -156,6 +159,12 @@ export const PARTS: readonly Part[] = [
     sample: [task('sim', '--mode link --seeds 100 --minutes 0.2'), LINK_CASES],
   },
   {
+    name: 'slow-network',
+    what: 'backup, restore and a link as real processes behind 250 ms of latency and 5 Mbit/s',
+    full: [['node', '--test', 'verify/slow-network/processes.ts']],
+    sample: [],
+  },
+  {
     name: 'storage',
     what: 'the storage engine under simulated kills and power cuts; random histories of tiered topics',
     full: [
@@ -199,7 +208,7 @@ export const PARTS: readonly Part[] = [
         'rolling rolling-restart told-to-stop',
         'pause partition lone-replica refusals',
         'journal-damage full-disks idempotence',
-        'upgrade upgrade-from-0.1 securing',
+        'upgrade upgrade-from-0.2 upgrade-from-0.1 securing',
       ]),
     ],
     sample: [task('kill', '--cycles 3'), task('failures', '--short')],
@@ -223,7 +232,7 @@ export const PARTS: readonly Part[] = [
   {
     name: 'package',
     what: 'npm installs the package from git',
-    full: [['node', '--test', 'test/package/git-install.ts']],
+    full: [['node', 'test/package/git-install.ts']],
     sample: [],
   },
   {
@@ -242,7 +251,8 @@ export const PARTS: readonly Part[] = [
     name: 'kubernetes',
     what: 'the Helm chart on a real Kubernetes: rollouts, scaling, shards, a link, drained and lost machines (Linux, root)',
     full: scenarios('kubernetes', [
-      'plane pod-life upgrade',
+      'plane pod-life',
+      'upgrade secured-upgrade upgrade-from-0.1',
       'rolling all-gone orders volume-lost',
       'scaling shards link',
       'upgrade-and-scale-1 upgrade-and-scale-3 upgrade-and-scale-5',
