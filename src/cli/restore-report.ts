@@ -113,7 +113,7 @@ function warningLines({ warnings, skipped }: Pick<RestorePlan, 'warnings' | 'ski
     ...(single.length === 0
       ? []
       : [
-          `${namesOf(single)}: the replication factor is 1, which can't be raised later (see --replication-factor)`,
+          `${namesOf(single)}: the replication factor is 1; raise it with "chronik topic alter --replication-factor"`,
         ]),
   ]
   return lines.map((line) => `warning: ${line}`)
