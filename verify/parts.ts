@@ -75,7 +75,7 @@ export const PARTS: readonly Part[] = [
     full: [
       task('sim', '--regressions --seeds 500'),
       task('sim', '--mode short --from 501 --seeds 2000'),
-      task('sim', '--bugs'),
+      task('sim', '--mode short --bugs'),
       ['node', 'verify/sim/finds-bugs.ts'],
       ['node', 'verify/sim/released-determinism.ts'],
     ],

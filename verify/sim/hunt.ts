@@ -14,7 +14,7 @@ export interface Hunted {
 }
 
 export interface HuntOptions {
-  /** Undefined: what each needs, mostly short. */
+  /** For the bugs that name no mode of their own; undefined: short. */
   readonly mode: SeedMode | undefined
   readonly nodes: number | undefined
   readonly from: number
@@ -36,7 +36,7 @@ export async function hunt(
           const seed = from + seeds - 1
           const { problems } = await pool.run({
             seed,
-            mode: mode ?? own ?? 'short',
+            mode: own ?? mode ?? 'short',
             nodes: nodes ?? needed,
             builds: undefined,
             bug: name,
