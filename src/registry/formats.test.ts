@@ -1,19 +1,18 @@
-// The fixture never changes. `CHRONIK_WRITE_FIXTURE=registry node --test` of this file wrote it.
+// The fixtures never change. `CHRONIK_WRITE_FIXTURE=registry-LEVEL node --test` of this file wrote them.
 
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { ProtocolError } from '../protocol/errors.ts'
+import type { RegistryCommand } from './commands/commands.ts'
 import { contentDigest, contentFingerprint } from './content.ts'
 import type { SubjectVersion } from './model.ts'
-import { encodeRegistryRpc } from './rpc.ts'
+import { encodeRegistryRpc, type RegistryCall, type RegistryReply } from './rpc.ts'
 import { currentIdFloors, nextSchemaId } from './state/ids.ts'
 import { decodeRegistryRecord, encodeRegistryRecord, type RegistryRecord } from './state/records.ts'
 import { RegistryTable } from './state/table.ts'
 import { recordNamesOf, schemaIdProblem } from './validation/subject-names.ts'
-
-const FIXTURE = join(import.meta.dirname, 'fixtures/level-11.json')
 
 function schema(subject: string, id: number, more: Partial<SubjectVersion> = {}): RegistryRecord {
   const content = { schemaType: 'AVRO', schema: '"string"', references: [], ...more } as const
@@ -48,30 +47,65 @@ const RECORDS: readonly RegistryRecord[] = [
 
 const text = (bytes: Uint8Array | null) => bytes && Buffer.from(bytes).toString()
 
-test('the records and RPCs of level 11 are read and written as they were', () => {
-  const asker = {
-    principal: { type: 'User', name: 'alice' },
-    clientHost: '::1',
-    listener: 'HTTP',
-  } as const
+const asker = {
+  principal: { type: 'User', name: 'alice' },
+  clientHost: '::1',
+  listener: 'HTTP',
+} as const
+const call = (command: RegistryCommand): RegistryCall => ({ command, asker, timeoutMs: 1 })
+
+function assertAsStored(
+  level: number,
+  records: readonly RegistryRecord[],
+  rpcs: readonly (RegistryCall | RegistryReply)[],
+): void {
+  const path = join(import.meta.dirname, `fixtures/level-${level}.json`)
   const written = {
-    records: RECORDS.map(encodeRegistryRecord).map(({ key, value }) => [text(key), text(value)]),
-    rpcs: [
-      encodeRegistryRpc({ command: { kind: 'byId', id: 1, scope: '' }, asker, timeoutMs: 1 }),
-      encodeRegistryRpc({ kind: 'result', result: [1], appliedTo: 2 }),
-      encodeRegistryRpc({ kind: 'error', code: 40401, message: 'no' }),
-      encodeRegistryRpc({ kind: 'retry' }),
-    ].map(text),
+    records: records.map(encodeRegistryRecord).map(({ key, value }) => [text(key), text(value)]),
+    rpcs: rpcs.map(encodeRegistryRpc).map(text),
   }
-  if (process.env['CHRONIK_WRITE_FIXTURE'] === 'registry') {
-    writeFileSync(FIXTURE, `${JSON.stringify(written, null, 2)}\n`, { flag: 'wx' })
+  if (process.env['CHRONIK_WRITE_FIXTURE'] === `registry-${level}`) {
+    writeFileSync(path, `${JSON.stringify(written, null, 2)}\n`, { flag: 'wx' })
   }
-  const fixture = JSON.parse(readFileSync(FIXTURE, 'utf8')) as typeof written
+  const fixture = JSON.parse(readFileSync(path, 'utf8')) as typeof written
   assert.deepEqual(written, fixture)
   const read = fixture.records.map(([key, value]) =>
     decodeRegistryRecord({ key: Buffer.from(key!), value: value ? Buffer.from(value) : null }),
   )
-  assert.deepEqual(JSON.parse(JSON.stringify(read)), RECORDS)
+  assert.deepEqual(JSON.parse(JSON.stringify(read)), records)
+}
+
+test('the records and RPCs of level 11 are read and written as they were', () => {
+  assertAsStored(11, RECORDS, [
+    call({ kind: 'byId', id: 1, scope: '' }),
+    { kind: 'result', result: [1], appliedTo: 2 },
+    { kind: 'error', code: 40401, message: 'no' },
+    { kind: 'retry' },
+  ])
+})
+
+test('the records and RPCs of level 15 are read and written as they were', () => {
+  const records: RegistryRecord[] = [
+    { keytype: 'CONFIG', key: { subject: 'a' }, value: { validateNewSchemas: false } },
+    schema('a', 1, { metadata: { properties: { 'confluent:version': '1' } } }),
+  ]
+  const input = { schemaType: 'AVRO', schema: '"string"', references: [], version: -1 } as const
+  const planned = { subject: 'a', id: 1, digest: contentDigest(RICH), references: ['b'] }
+  const limits = { schemaBytes: 1, versions: 2, freeBytes: 3, freeContexts: 4 }
+  assertAsStored(15, records, [
+    call({ kind: 'register', subject: 'a', input, normalize: false, force: true }),
+    call({ kind: 'referrers', subject: 'a', version: 1, offset: 0, limit: 1, deleted: true }),
+    call({
+      kind: 'setConfig',
+      scope: 'a',
+      config: { validateNewSchemas: false },
+      clear: ['alias'],
+    }),
+    call({ kind: 'deleteMode', scope: ':.eu:', recursive: true }),
+    call({ kind: 'reserveIds', context: '.eu', upTo: 7 }),
+    call({ kind: 'checkImport', scope: '', versions: [planned], configs: ['a'] }),
+    { kind: 'result', result: { versions: [null], configs: ['no'], limits }, appliedTo: 2 },
+  ])
 })
 
 test('the table that a compacted log leaves still knows its highest id, and its size returns', () => {
