@@ -9,7 +9,7 @@ export function SchemaNote(props: {
   readonly decoded: RecordRow['valueDecoded']
 }) {
   if (props.decoded === undefined) return null
-  const { id, guid, format, type, subject, version, message, error } = props.decoded
+  const { id, guid, format, type, subject, version, message, warning, error } = props.decoded
   return (
     <div>
       <dt>
@@ -27,6 +27,7 @@ export function SchemaNote(props: {
         )}
         {format ?? (id === undefined ? `GUID ${guid}` : `id ${id}`)}
         {message !== undefined && `, message ${message}`}
+        {warning !== undefined && `. Warning: ${warning}`}
         {error !== undefined && (
           <>
             . Not decoded: <bdi>{error}</bdi>

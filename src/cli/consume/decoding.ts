@@ -15,12 +15,14 @@ import type { PrintedRecord } from '../record-text.ts'
 import { RecordSchemas } from '../schema/record-schemas.ts'
 
 const WARNINGS_MAX = 10
+const DISTINCT_WARNINGS_MAX = 1000
 
 export class ConsumeDecoding {
   readonly #world: DataWorld
   readonly #schemas: RecordSchemas
   readonly #parts: readonly RecordPart[]
   readonly #decoder: RecordDecoder
+  readonly #warned = new Set<string>()
   #failed = 0
 
   private constructor(world: DataWorld, schemas: RecordSchemas, parts: readonly RecordPart[]) {
@@ -57,6 +59,15 @@ export class ConsumeDecoding {
 
   /** Call it for each record that is printed. */
   report({ topic, partition, offset, decoded }: PrintedRecord): void {
+    for (const one of this.#parts) {
+      const warning = decoded?.[one]?.warning
+      if (warning === undefined || this.#warned.has(warning)) continue
+      if (this.#warned.size === DISTINCT_WARNINGS_MAX) this.#warned.clear()
+      this.#warned.add(warning)
+      this.#world.say(
+        `warning: the ${one} at ${topic}-${partition} offset ${offset}, like any later one of its type, is ${warning}`,
+      )
+    }
     const part = this.#parts.find((one) => decoded?.[one]?.error !== undefined)
     if (part === undefined || ++this.#failed > WARNINGS_MAX) return
     const { schemaId, error } = decoded![part]!

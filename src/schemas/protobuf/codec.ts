@@ -25,7 +25,7 @@ import {
 import type { SchemaSource } from '../schema.ts'
 import { packageScopeName, type ProtoFile } from './file.ts'
 import { loadProtobuf, type ProtoSchema } from './load.ts'
-import { indexedMessages } from './message-indexes.ts'
+import { indexedMessages, placeholdersOf } from './message-indexes.ts'
 
 export function protobufCodec(source: SchemaSource): RecordCodec {
   const schema = loadProtobuf(source, { lenient: true })
@@ -39,7 +39,7 @@ export function protobufCodec(source: SchemaSource): RecordCodec {
           throw new InvalidRecordError('invalid message indexes')
         const indexes = count === 0 ? [0] : Array.from({ length: count }, () => reader.sint32())
         const body = payload.subarray(reader.pos)
-        const type = messageOfRecord(schema, indexes, body)
+        const { type, warning } = messageOfRecord(schema, indexes, body)
         if (type === undefined)
           throw new InvalidRecordError(`the schema has no message at index ${indexes.join('.')}`)
         const message = readMessage(type, body)
@@ -48,7 +48,8 @@ export function protobufCodec(source: SchemaSource): RecordCodec {
           useProtoFieldName: true,
           alwaysEmitImplicit: true,
         })
-        return { json, message: type.typeName }
+        const decoded = { json, message: type.typeName }
+        return warning === undefined ? decoded : { ...decoded, warning }
       }),
     encode(value, name) {
       const type = messageNamed(schema, name)
@@ -73,16 +74,28 @@ export function protobufCodec(source: SchemaSource): RecordCodec {
 const readMessage = (type: DescMessage, body: Uint8Array): Message =>
   fromBinary(type, body, { recursionLimit: RECORD_DEPTH_MAX })
 
-/** Some producers count as protoc does although the stored text has no placeholders. Their count applies if only it fits the body. */
+/**
+ * Some producers count as protoc does although the stored text has no placeholders. Their count applies if only it fits the body.
+ * If the body does not decide, the result has a warning.
+ */
 function messageOfRecord(
   schema: ProtoSchema,
   indexes: readonly number[],
   body: Uint8Array,
-): DescMessage | undefined {
+): { readonly type: DescMessage | undefined; readonly warning?: string } {
   const type = messageAt(schema, indexes)
-  const other = countTo(schema, indexes, (siblings) => siblings)
-  if (type === undefined || other === undefined || other === type) return type
-  return !declaresAllFields(type, body) && declaresAllFields(other, body) ? other : type
+  const other = countTo(schema, indexes, (siblings) =>
+    placeholdersOf(schema.file, siblings).size > 0
+      ? indexedMessages(schema.file, siblings)
+      : siblings,
+  )
+  if (type === undefined || other === undefined || other === type) return { type }
+  const fits = declaresAllFields(type, body)
+  if (fits !== declaresAllFields(other, body)) return { type: fits ? type : other }
+  const warning =
+    `decoded as ${type.typeName}, but it is ${other.typeName} if its producer counts maps and groups in ` +
+    'message indexes, as protoc does; see "Message indexes" in docs/schema-compatibility.md'
+  return { type, warning }
 }
 
 function declaresAllFields(type: DescMessage, body: Uint8Array): boolean {

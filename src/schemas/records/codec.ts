@@ -14,6 +14,8 @@ export interface DecodedRecord {
   readonly json: string
   /** For Protobuf, the full name of the record's message. */
   readonly message?: string
+  /** Why `json` may be wrong. */
+  readonly warning?: string
 }
 
 /** The methods throw InvalidRecordError. A payload is what follows the schema id (`framedPayload`). */

@@ -214,6 +214,25 @@ describe('Protobuf records', () => {
     await assert.rejects(encode(grouped, '{}', 'E.G'), /is a group/)
   })
 
+  it('warns if a record fits two messages that its index may name', async () => {
+    const read = async (before: string, y: number, ...payload: number[]) => {
+      const text = `message E { map<bool, bool> m = 1; ${before}
+        message X { optional int32 x = 1; } message Y { optional int32 y = ${y}; } }`
+      const [result] = valueOf(
+        await codecs.decode(source('PROTOBUF', text), [Buffer.from(payload)]),
+      )
+      assert.ok(result?.ok)
+      return result.value
+    }
+    assert.match((await read('', 1, 4, 0, 2, 8, 1)).warning ?? '', /as E\.Y, but it is E\.X/)
+    assert.deepEqual(await read('', 2, 4, 0, 2, 16, 1), { json: '{"y":1}', message: 'E.Y' })
+    assert.deepEqual(await read('', 2, 4, 0, 2, 8, 1), { json: '{"x":1}', message: 'E.X' })
+    // A placeholder has made both counts the same.
+    const held = 'message MEntry_Placeholder {}'
+    assert.deepEqual(await read(held, 1, 4, 0, 4, 8, 1), { json: '{"y":1}', message: 'E.Y' })
+    assert.equal((await read(held, 2, 4, 0, 4, 8, 1)).message, 'E.Y')
+  })
+
   it('names nested messages by their indexes', async () => {
     assert.deepEqual([...(await encode(schema, '{"n":1}', 'B.C'))], [4, 2, 0, 8, 1])
     for (const index of [2, 0])

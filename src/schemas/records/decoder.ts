@@ -22,6 +22,8 @@ export interface DecodedPart<Schema extends SchemaSource = SchemaSource> {
   readonly json?: string
   /** For Protobuf, the full name of the message. */
   readonly message?: string
+  /** Why `json` may be wrong. */
+  readonly warning?: string
   readonly error?: string
 }
 

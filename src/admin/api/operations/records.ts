@@ -46,6 +46,7 @@ const decoded = named(
       'The content as JSON text, which keeps 64-bit numbers exact.',
       z.optional(z.string()),
     ),
+    warning: about('Why `json` may be wrong.', z.optional(z.string())),
     error: about('Why `json` is absent.', z.optional(z.string())),
   }),
 )
