@@ -197,7 +197,7 @@ test('what a topic is described with can be set in Kafka, unless it was set to w
   const names = (topic: Record<string, string>) =>
     describeTopicConfigs({ staticBroker, topic: map(topic) })
       .map(({ name }) => name)
-      .filter((name) => name.startsWith('chronik.'))
+      .filter((name) => /^(chronik|confluent)\./.test(name))
   assert.deepEqual(names({}), [])
   assert.deepEqual(names({ 'chronik.acks1': 'majority' }), ['chronik.acks1'])
   assert.equal(describeTopicConfigs({ staticBroker }, ['chronik.acks1']).length, 1)

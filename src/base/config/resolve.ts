@@ -109,8 +109,10 @@ export function resolveBrokerConfigs(layers: ConfigLayers): BrokerConfigs {
   ) as BrokerConfigs
 }
 
+const NOT_IN_KAFKA = /^(?:chronik|confluent)\./
+
 /**
- * `names` undefined: all, but for those that only this broker has and the topic does not set: tools create topics elsewhere with what
+ * `names` undefined: all, but for those that Kafka lacks and the topic does not set: tools create topics elsewhere with what
  * they see, and Kafka refuses names that it does not know. Unknown names are left out, as Kafka does.
  */
 export function describeTopicConfigs(
@@ -118,7 +120,7 @@ export function describeTopicConfigs(
   names?: readonly string[],
 ): DescribedConfig[] {
   const isShown = (name: string): boolean =>
-    names !== undefined || !name.startsWith('chronik.') || layers.topic?.has(name) === true
+    names !== undefined || !NOT_IN_KAFKA.test(name) || layers.topic?.has(name) === true
   return selected(topicConfigs, names)
     .filter(([name]) => isShown(name))
     .map(([name, definition]) => {
