@@ -31,6 +31,17 @@ export const INTENDED: readonly IntendedDifference[] = [
     reason: 'The member may have missed its assignment, and librdkafka does not ask for it again.',
   },
   {
+    script: /^consumer-rebalance/,
+    line: /^describe after the leave: groups\.0\.members\.0\.rackId is null, in Kafka r$/,
+    reason: 'A join states the whole member, so a member that rejoins without a rack has none.',
+  },
+  {
+    script: /^transaction(-timeout)?-v2/,
+    line: /^commit after the (abort|timeout): errorCode is PRODUCER_FENCED, in Kafka INVALID_TXN_STATE$/,
+    reason:
+      'Clients recover from being fenced. Kafka does the same since KAFKA-20785, which this version lacks.',
+  },
+  {
     script: /^consumer-errors/,
     line: /^heartbeat of a stranger: errorCode is UNKNOWN_MEMBER_ID, in Kafka GROUP_MAX_SIZE_REACHED$/,
     reason:
