@@ -62,8 +62,9 @@ export class Faults {
 
   #strike(name: SomeFaultName, targets: FaultTargets, chance: Prng): void {
     if (this.#healed) return
-    // A single node that has not grown yet.
-    if (targets.nodes.length < 2 && Object.hasOwn(CLUSTER_STRIKES, name)) return
+    // A single node may not have grown yet. A rolling restart works on one node too, and is its only clean restart.
+    const needsPeers = Object.hasOwn(CLUSTER_STRIKES, name) && name !== 'rolling-restart'
+    if (targets.nodes.length < 2 && needsPeers) return
     const { simulation } = targets
     this.struck.push(`${name} at ${simulation.nowMs.toFixed(0)} ms`)
     simulation.trace(name)

@@ -12,7 +12,7 @@ const FINDINGS: Readonly<Record<string, readonly [number, ProblemName]>> = {
   // The leader's assertions refuse the batch that would reuse an id, so a client gets an internal error.
   'registration-decided-early': [1, 'client-failed'],
   'registration-not-durable': [1, 'schema-lost'],
-  'registry-read-unconfirmed': [157, 'valid-id-refused'],
+  'registry-read-unconfirmed': [1, 'schema-lost'],
   'deleted-config-applies': [1, 'incompatible-accepted'],
   'unchecked-batch-appended': [1, 'invalid-id-stored'],
 }
