@@ -12,6 +12,8 @@ const TIMEOUT_MS = 5_000
 const LATE_MS_MAX = 3_000
 const SETTLES_MS = 1_000
 const PER_PARTITION = 4
+/** librdkafka's `reconnect.backoff.max.ms`, which is longer than the timeout of a record. */
+const RECONNECT_MS_MAX = 10_000
 
 export const loneReplica: Scenario = {
   name: 'lone-replica',
@@ -45,6 +47,7 @@ async function refuse(bench: Bench, dead: number): Promise<void> {
   const replicas = partitions.map(
     (which) => monitor.view(cluster.ids[0] ?? 1, which)?.replicas ?? [],
   )
+  const leaders = partitions.map((which) => monitor.view(cluster.ids[0] ?? 1, which)?.leader)
   const victims = cluster.ids.slice(0, dead)
   await Promise.all(victims.map((id) => cluster.kill(id)))
   await sleep(SETTLES_MS)
@@ -54,12 +57,14 @@ async function refuse(bench: Bench, dead: number): Promise<void> {
     const alive = all.filter((id) => !victims.includes(id))
     const mine = sent.filter((delivery) => delivery.partition === which)
     const works = alive.length > all.length / 2
+    // kafkajs rejects all metadata while any partition has no leader, so it can't find a new leader then.
+    const isHidden = bench.client === 'kafkajs' && victims.some((id) => id === leaders[which])
     return [
       which,
       all.join(' '),
       alive.join(' '),
       works ? 'works' : 'refuses',
-      ...judge(bench, works, mine),
+      ...judge(bench, { works, isHidden }, mine),
     ]
   })
   const head = [
@@ -74,18 +79,23 @@ async function refuse(bench: Bench, dead: number): Promise<void> {
   for (const line of table(head, rows)) bench.say(line)
   await Promise.all(victims.map((id) => cluster.start(id)))
   await bench.whole()
+  if (bench.client.startsWith('librdkafka')) await sleep(RECONNECT_MS_MAX)
   bench.requireAcknowledged('after the return', await driver.send(count, driver.rate))
 }
 
-function judge(bench: Bench, works: boolean, deliveries: readonly Delivery[]): number[] {
+function judge(
+  bench: Bench,
+  { works, isHidden }: { readonly works: boolean; readonly isHidden: boolean },
+  deliveries: readonly Delivery[],
+): number[] {
   const acknowledged = deliveries.filter(({ outcome }) => outcome === 'ok')
   const failed = deliveries.filter(({ outcome }) => outcome !== 'ok')
   const slowest = Math.max(
     0,
     ...failed.map(({ sentMs, settledMs = Infinity }) => settledMs - sentMs),
   )
-  if (works) bench.requireAcknowledged('with a majority of replicas', deliveries)
-  else if (acknowledged[0] !== undefined) {
+  if (works && !isHidden) bench.requireAcknowledged('with a majority of replicas', deliveries)
+  if (!works && acknowledged[0] !== undefined) {
     bench.problem(`acknowledged without a majority of replicas: ${describe(acknowledged[0])}`)
   }
   if (slowest > clients[bench.client].failsWithinMs(TIMEOUT_MS) + LATE_MS_MAX) {

@@ -28,16 +28,26 @@ export const toldToStop: Scenario = {
     const driver = await bench.driver({ timeoutMs: TIMEOUT_MS })
     await driver.send(30, driver.rate)
     const load = driver.start(driver.rate)
+    const outages: { readonly fromMs: number; readonly toMs: number }[] = []
     for (let i = 0; i < options.repeat; i++) {
       const sinceMs = nowMs()
       for (const id of cluster.ids) await stopAndStart(bench, id, 'a node went')
       const [one = 1, two = 2] = cluster.ids.toSorted(() => Math.random() - 0.5)
       await Promise.all([one, two].map((id) => stopAndStart(bench, id, 'one of two went')))
       figureOfWaits(bench, driver, sinceMs)
+      const fromMs = nowMs()
       await stopAll(bench, driver)
+      outages.push({ fromMs, toMs: nowMs() })
     }
     await load.stop()
-    bench.requireAcknowledged('under load', driver.deliveries)
+    // kcat exits as soon as it can reach no node at all, where other clients wait.
+    const isExcused = ({ settledMs = Infinity }: Delivery): boolean =>
+      bench.client === 'kcat' &&
+      outages.some(({ fromMs, toMs }) => settledMs >= fromMs && settledMs <= toMs)
+    bench.requireAcknowledged(
+      'under load',
+      driver.deliveries.filter((one) => !isExcused(one)),
+    )
   },
 }
 
