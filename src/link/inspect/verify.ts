@@ -3,7 +3,7 @@
 import { isLinked, isStoppedForGood } from '../../base/topic-link.ts'
 import { configsOfTopics } from '../../client/admin-configs.ts'
 import { listTopics } from '../../client/admin-topics.ts'
-import { KafkaError } from '../../client/client-error.ts'
+import { KafkaError, RequestError } from '../../client/client-error.ts'
 import type { Cluster, TopicInfo } from '../../client/cluster.ts'
 import { findOffsets, type TopicPartition } from '../../client/partition-offsets.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
@@ -111,7 +111,7 @@ async function verifyPartition(scope: LinkScope, subject: Subject): Promise<Veri
         return { records: 0, notCompared: 0, late: null, difference: error.message }
       const isOvertaken = error instanceof KafkaError && error.error === 'OFFSET_OUT_OF_RANGE'
       if (isOvertaken && attempt < ATTEMPTS_MAX) continue
-      if (!(error instanceof KafkaError)) throw error
+      if (!(error instanceof KafkaError || error instanceof RequestError)) throw error
       const difference = `it could not be compared: ${error.message}`
       return { records: 0, notCompared: 0, late: null, difference }
     }

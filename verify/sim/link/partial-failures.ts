@@ -243,3 +243,22 @@ test('below the feature level of reports, a link copies and stores none', async 
     [2, []],
   )
 })
+
+test('verify names a partition whose leader is unreachable, and compares the others', async () => {
+  const pair = await LinkedClusters.start({ nodes: 3 })
+  const { source, from, settle } = pair
+  const { clusterId, controllerId } = await settle(from.refresh([]))
+  const unreachable = controllerId === 3 ? 2 : 3
+  await source.create('a', { assignments: [[unreachable]] })
+  await source.create('b', { assignments: [[1]] })
+  for (const place of [A, B]) await settle(writeBatch(from, place, ['first']))
+  await pair.linkFor(3_000)
+  const options = pair.process()
+  source.simulation.network.block(options.host.name, source.host(unreachable).name)
+  const [a, b] = await source.settle(
+    verifyLink({ ...options, sourceClusterId: clusterId! }, () => undefined),
+    600_000,
+  )
+  assert.match(a!.differences[0]!.message, /^it could not be compared: /)
+  assert.deepEqual([a!.equalRecords, b!.equalRecords, b!.differences], [0, 1, []])
+})
