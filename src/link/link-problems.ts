@@ -23,6 +23,8 @@ export class LinkProblems {
   readonly #log: Logger
   readonly #skipped = new Map<ProblemKind, LinkProblem>()
   readonly #parts = new Map<ProblemKind, Part>()
+  /** Since when topic discovery fails. It runs most often, so it is the first to notice a lost source. */
+  #outage: { readonly sinceMs: number; readonly reason: string } | undefined
 
   constructor(clock: Clock, log: Logger) {
     this.#clock = clock
@@ -46,6 +48,7 @@ export class LinkProblems {
     }
     part.problems = problems
     part.failure = undefined
+    if (kind === 'topic') this.#outage = undefined
     if (asOfMs === -Infinity) return
     const atMs = this.#clock.nowMs() - (this.#clock.monotonicMs() - asOfMs)
     part.copied = { monotonicMs: asOfMs, text: isoTimeOf(Math.floor(atMs / 1000) * 1000) }
@@ -63,7 +66,9 @@ export class LinkProblems {
   }
 
   failed(kind: ProblemKind, error: unknown): void {
-    this.#partOf(kind).failure = reasonOf(error)
+    const reason = reasonOf(error)
+    this.#partOf(kind).failure = reason
+    if (kind === 'topic') this.#outage ??= { sinceMs: this.#clock.monotonicMs(), reason }
   }
 
   isFailing(kind: ProblemKind): boolean {
@@ -86,9 +91,12 @@ export class LinkProblems {
   #whyStale({ failure, copied }: Part): string | undefined {
     if (copied === undefined)
       return `not copied since the link process started: ${failure ?? 'the first round is under way'}`
-    if (failure === undefined && this.#clock.monotonicMs() - copied.monotonicMs < STALE_MS)
+    const outage = this.#outage
+    const predatesOutage = outage !== undefined && copied.monotonicMs <= outage.sinceMs
+    const reason = failure ?? (predatesOutage ? outage.reason : undefined)
+    if (reason === undefined && this.#clock.monotonicMs() - copied.monotonicMs < STALE_MS)
       return undefined
-    return `stale since ${copied.text}: ${failure ?? 'a round is under way'}`
+    return `stale since ${copied.text}: ${reason ?? 'a round is under way'}`
   }
 
   #partOf(kind: ProblemKind): Part {
