@@ -470,6 +470,6 @@ test('raising the feature level may fail once the node has closed its groups', a
     return failed.mock.callCount()
   }
   assert.equal(await raise(), 1)
-  multiraft.close()
+  await cluster.simulation.settle(multiraft.close())
   assert.equal(await raise(), 1)
 })
