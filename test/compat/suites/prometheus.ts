@@ -233,8 +233,12 @@ function filledIn(expr: string): string {
   return filled
 }
 
-/** The watched cluster has no listener that encrypts, and no backup or link runs beside it. */
-const NOT_THERE = ['chronik_certificate_left_seconds', 'chronik_backup_behind_seconds']
+/** The watched cluster has no shards and no TLS listener, and no backup or link runs beside it. */
+const NOT_THERE = [
+  'chronik_certificate_left_seconds',
+  'chronik_backup_behind_seconds',
+  'chronik_shard_up',
+]
 
 async function quietAlerts({ prometheus }: Watched): Promise<void> {
   const rules = await prometheus.alertRules()
