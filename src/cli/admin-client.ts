@@ -41,7 +41,7 @@ const UNANSWERED_ATTEMPTS_MAX = 3
 /** No address gave an answer; another time one may. */
 export class NobodyAnswers extends Failure {}
 
-/** A node was reached, but a condition that usually passes by itself kept it from answering. */
+/** A node was reached, but a transient condition kept it from responding. */
 class PassingFailure extends NobodyAnswers {
   readonly mayBeDone: boolean
 

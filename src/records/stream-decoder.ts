@@ -97,7 +97,7 @@ export class StreamDecoder {
     }
   }
 
-  /** For a codec whose decoder does not begin the next stream by itself. */
+  /** For a codec whose decoder does not continue with the next stream. */
   reset(): void {
     if ('reset' in this.#stream) this.#stream.reset()
   }

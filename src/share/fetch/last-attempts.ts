@@ -5,7 +5,7 @@
 //      └───────────────────────▲
 //
 // While a reservation lasts, no node delivers other records to the member. It is granted once the member holds no locks anywhere. The
-// other nodes' pauses are leases, so they end by themselves if this node fails. Of two nodes that reserve one member, the lower id wins.
+// other nodes' pauses are leases, so they expire if this node fails. Of two nodes that reserve one member, the lower id wins.
 
 import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
